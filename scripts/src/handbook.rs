@@ -124,7 +124,7 @@ fn run(options: &Options) -> Result<usize> {
             printing::to_stderr(format!("{location}: $ {command}\n{problem}:\n{printed}\n\n"));
         };
         let is_reference = example.workspace == WorkspaceKind::Reference;
-        if output::build_failed(&printed) || is_reference && output::has_failed(&printed) {
+        if output::build_failed(&printed) || is_reference && output::has_failed_test(&printed) {
             report("this must not fail");
             wrong.push(location);
             continue;

@@ -47,7 +47,7 @@ enum Exit {
 /// submissions, a scenario has failed or no step matches, and 2 after an error.
 pub fn main() -> ExitCode {
     crate::runner::environment::print_if_runner();
-    let cli: Cli = arguments::parse(grep::command_line(), EXIT_ERROR.into());
+    let cli: Cli = arguments::parse(grep::args_with_escaped_arrows(), EXIT_ERROR.into());
     run(cli.command).map_or_else(
         |error| {
             printing::error_line!("error: {error:#}");
@@ -60,9 +60,9 @@ pub fn main() -> ExitCode {
 fn run(command: Subcommands) -> Result<Exit> {
     let done = match command {
         Subcommands::Cluster(options) => cluster::run(options),
-        Subcommands::Status => progress::status(),
+        Subcommands::Status => progress::print_status(),
         Subcommands::Next { watch, skip } => return next::run(watch, skip),
-        Subcommands::Points => progress::points(),
+        Subcommands::Points => progress::print_points(),
         Subcommands::Submit { part } => handin::submit(&part),
         Subcommands::Grep(options) => return grep::run(&options),
         Subcommands::Explain(options) => crate::explain::run(&options),

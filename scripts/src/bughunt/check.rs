@@ -16,7 +16,7 @@ use crate::stdout;
 use handout::git;
 
 /// Checks that each patch applies to the working tree, without changing a file.
-pub(crate) fn applies(root: &Path, patches: &[Patch]) -> Result<()> {
+pub(crate) fn ensure_patches_apply(root: &Path, patches: &[Patch]) -> Result<()> {
     patches.iter().try_for_each(|patch| {
         git::apply(root, &["--check"], &patch.text).map_err(|error| {
             anyhow!("{} does not apply ({error}); rebase it with bughunt --refresh", patch.name)
@@ -24,9 +24,8 @@ pub(crate) fn applies(root: &Path, patches: &[Patch]) -> Result<()> {
     })
 }
 
-/// Checks that each hunk matches in one place only. Otherwise a bug may land in the wrong place
-/// after the code has moved.
-pub(crate) fn unambiguous(root: &Path, patches: &[Patch]) -> Result<()> {
+/// Checks that each hunk matches only once, so that it cannot be misapplied after the code moves.
+pub(crate) fn ensure_hunks_unambiguous(root: &Path, patches: &[Patch]) -> Result<()> {
     for patch in patches {
         if let Some((path, line)) = hunks::find_ambiguous(root, &patch.text)? {
             bail!(
@@ -39,10 +38,8 @@ pub(crate) fn unambiguous(root: &Path, patches: &[Patch]) -> Result<()> {
     Ok(())
 }
 
-/// Checks that some bugs compile, and prints their names. `--compile` sets the number of
-/// these bugs. The id of the current commit selects them, so different commits check
-/// different bugs.
-pub(crate) fn compile(
+/// Compiles `--compile N` bugs, and prints their names. The sample varies with the commit.
+pub(crate) fn compile_sample(
     root: &Path,
     options: &Options,
     patches: &[Patch],

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use super::hunt::Hunter;
 use super::options::Options;
 use super::temp_copy::TempCopy;
-use super::{runners, unless_interrupted};
+use super::{create_runners, unless_interrupted};
 use crate::catalogue::{self, Bug, Kind};
 use crate::explain::{Explanation, explain};
 use crate::files;
@@ -32,7 +32,8 @@ pub(super) fn run(
     let tree = TempCopy::copy(root, options.folder.as_deref())?;
     tree.reuse_build(&Workspace::at(root))?;
     let (clean_tests, seeds) = (BTreeMap::new(), options.seeds);
-    let hunter = Hunter { runners: runners(options, &stop)?, clean_tests, seeds, max_secs: None };
+    let hunter =
+        Hunter { runners: create_runners(options, &stop)?, clean_tests, seeds, max_secs: None };
     let seconds = options.seconds.map_or(30, |seconds| seconds.ceil() as u64);
     stdout::print(TABLE_HEADER)?;
     for bug in sample_bugs(bugs, count) {
@@ -46,7 +47,7 @@ pub(super) fn run(
     Ok(())
 }
 
-/// Chooses the safety bugs. The same catalogue always gives the same choice.
+/// Samples safety bugs deterministically, half of them from the plain solutions.
 fn sample_bugs(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
     bugs.retain(|bug| bug.kind == Kind::Safety);
     catalogue::shuffle(&mut bugs, "explain");

@@ -11,7 +11,7 @@ use crate::catalogue::{Fact, Occurrences, Pattern};
 
 /// The functions of the patched files.
 #[derive(Default)]
-pub(super) struct Functions(Vec<Function>);
+pub(super) struct FunctionIndex(Vec<Function>);
 
 struct Function {
     name: String,
@@ -19,9 +19,8 @@ struct Function {
     lines: RangeInclusive<usize>,
 }
 
-impl Functions {
-    /// Adds the functions of a source file.
-    pub(super) fn add(&mut self, file: &Path, source: &str) -> Result<()> {
+impl FunctionIndex {
+    pub(super) fn add_file(&mut self, file: &Path, source: &str) -> Result<()> {
         let name = printing::escaped_name(file);
         self.add_tokens(file, source.parse().map_err(|error| anyhow!("{name}: {error}"))?);
         Ok(())
@@ -46,8 +45,7 @@ impl Functions {
         }
     }
 
-    /// Checks that the functions of a fact exist.
-    pub(super) fn check(&self, fact: &Fact) -> Result<()> {
+    pub(super) fn ensure_functions_exist(&self, fact: &Fact) -> Result<()> {
         for pattern in fact.alternatives.iter().flatten() {
             if let Pattern::Function(name) = pattern {
                 let exists = self.0.iter().any(|function| function.name == *name);
@@ -76,7 +74,7 @@ impl Function {
     }
 }
 
-pub(super) fn has_fact(report: &str, fact: &Fact, functions: &Functions) -> bool {
+pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> bool {
     let mut count = 0;
     for line in report.lines() {
         if fact
@@ -93,7 +91,7 @@ pub(super) fn has_fact(report: &str, fact: &Fact, functions: &Functions) -> bool
     }
 }
 
-fn has_pattern(line: &str, pattern: &Pattern, functions: &Functions) -> bool {
+fn has_pattern(line: &str, pattern: &Pattern, functions: &FunctionIndex) -> bool {
     match pattern {
         Pattern::Function(name) => {
             functions.0.iter().any(|it| it.name == *name && it.is_cited_in(line))
@@ -121,8 +119,8 @@ mod tests {
 
     #[test]
     fn a_fact_needs_whole_words_or_a_line_of_its_function() {
-        let mut functions = Functions::default();
-        functions.add(Path::new("plain/raft/src/raft.rs"), SOURCE).unwrap();
+        let mut functions = FunctionIndex::default();
+        functions.add_file(Path::new("plain/raft/src/raft.rs"), SOURCE).unwrap();
         for (fact, with, without) in [
             ("fn vote", "at raft/src/raft.rs:3:9", "at raft/src/raft.rs:1:9"),
             ("fn vote", "(raft.rs:5).", "vote at raft.rs:6"),
@@ -138,7 +136,8 @@ mod tests {
             assert!(has_fact(with, &fact, &functions), "{with}");
             assert!(!has_fact(without, &fact, &functions), "{without}");
         }
-        let error = functions.check(&Fact::parse("a | fn veto").unwrap()).unwrap_err();
+        let error =
+            functions.ensure_functions_exist(&Fact::parse("a | fn veto").unwrap()).unwrap_err();
         assert_eq!(error.to_string(), "the patched files have no function `veto`");
     }
 }

@@ -12,15 +12,15 @@ use crate::files::cannot;
 pub(super) struct FileDiff<'a> {
     pub(super) path: &'a str,
     /// Git's hash of the file that the patch was made for.
-    pub(super) base: Option<&'a str>,
-    /// A new file has none.
+    pub(super) base_hash: Option<&'a str>,
+    /// Empty for a new file.
     pub(super) hunks: Vec<Hunk<'a>>,
 }
 
 #[derive(Debug)]
 pub(super) struct Hunk<'a> {
     /// The number of its first line in the old file.
-    pub(super) start: usize,
+    pub(super) start_line: usize,
     /// The lines with their first character: a space, `-` or `+`.
     lines: Vec<&'a str>,
 }
@@ -34,18 +34,18 @@ pub(super) fn parse(patch: &str) -> Vec<FileDiff<'_>> {
             if let Some(path) = line.strip_prefix("--- a/").or(line.strip_prefix("+++ b/")) {
                 file.path = path.trim_end();
             } else if let Some(hashes) = line.strip_prefix("index ") {
-                file.base = hashes.split("..").next();
+                file.base_hash = hashes.split("..").next();
             }
         }
         for part in parts {
-            let start = part.split([',', ' ']).next().and_then(|number| number.parse().ok());
+            let start_line = part.split([',', ' ']).next().and_then(|number| number.parse().ok());
             let lines = part.trim_end_matches('\n').lines().skip(1);
             let lines = lines.filter(|line| !line.starts_with('\\')).collect();
-            if let Some(start @ 1..) = start {
-                file.hunks.push(Hunk { start, lines });
+            if let Some(start_line @ 1..) = start_line {
+                file.hunks.push(Hunk { start_line, lines });
             }
         }
-        // A change of the mode names no file here.
+        // A diff that only changes the file mode has no path.
         if !file.path.is_empty() {
             files.push(file);
         }
@@ -58,8 +58,8 @@ pub(super) fn find_ambiguous(root: &Path, patch: &str) -> Result<Option<(String,
     for file in parse(patch).iter().filter(|file| !file.hunks.is_empty()) {
         let path = root.join(file.path);
         let code = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
-        if let Some(hunk) = file.hunks.iter().find(|hunk| hunk.match_lines(&code).len() > 1) {
-            return Ok(Some((file.path.to_owned(), hunk.start)));
+        if let Some(hunk) = file.hunks.iter().find(|hunk| hunk.match_starts(&code).len() > 1) {
+            return Ok(Some((file.path.to_owned(), hunk.start_line)));
         }
     }
     Ok(None)
@@ -67,13 +67,13 @@ pub(super) fn find_ambiguous(root: &Path, patch: &str) -> Result<Option<(String,
 
 impl Hunk<'_> {
     /// Returns the lines at which the hunk matches.
-    pub(super) fn match_lines(&self, code: &str) -> Vec<usize> {
+    pub(super) fn match_starts(&self, code: &str) -> Vec<usize> {
         find_lines(&old_lines(&self.lines), code)
     }
 
     /// Returns the lines at which the hunk matches without the context around it. A hunk that
     /// only adds lines matches nowhere.
-    pub(super) fn match_lines_without_context(&self, code: &str) -> Vec<usize> {
+    pub(super) fn match_starts_without_context(&self, code: &str) -> Vec<usize> {
         let first = self.lines.iter().position(|line| is_change(line)).unwrap_or_default();
         let end = self.lines.iter().rposition(|line| is_change(line)).map_or(0, |last| last + 1);
         find_lines(&old_lines(&self.lines[first..end]), code)
@@ -90,14 +90,14 @@ fn old_lines<'a>(lines: &[&'a str]) -> Vec<&'a str> {
     old.map(|line| line.get(1..).unwrap_or_default()).collect()
 }
 
-/// Returns the numbers of the lines at which `code` has these lines.
+/// Returns each 1-based line number at which `lines` occur in `code`.
 fn find_lines(lines: &[&str], code: &str) -> Vec<usize> {
     let code: Vec<&str> = code.lines().collect();
-    let mut match_lines = Vec::new();
+    let mut match_starts = Vec::new();
     for index in 0..code.len() {
         if !lines.is_empty() && code[index..].starts_with(lines) {
-            match_lines.push(index + 1);
+            match_starts.push(index + 1);
         }
     }
-    match_lines
+    match_starts
 }

@@ -9,15 +9,14 @@ use crate::catalogue::Bug;
 
 /// The bugs that no copy has taken yet.
 #[derive(Debug, Default)]
-pub(super) struct Queue<'a> {
+pub(super) struct BugQueue<'a> {
     bugs: VecDeque<&'a Bug>,
-    /// The packages of the bugs that are taken.
     started_packages: BTreeSet<&'a str>,
 }
 
-impl<'a> Queue<'a> {
+impl<'a> BugQueue<'a> {
     pub(super) fn new(bugs: &'a [Bug]) -> Self {
-        Queue { bugs: bugs.iter().collect(), started_packages: BTreeSet::new() }
+        BugQueue { bugs: bugs.iter().collect(), started_packages: BTreeSet::new() }
     }
 
     /// Takes the next bug for a copy whose last bug was `previous`.

@@ -86,7 +86,7 @@ struct PatchedFile<'a> {
 
 impl PatchedFile<'_> {
     /// Returns whether each hunk passes a check in the new code, and in the old code if it is known.
-    fn all_hunks(&self, check: impl Fn(&Hunk<'_>, &str) -> bool) -> bool {
+    fn all_hunks_satisfy(&self, check: impl Fn(&Hunk<'_>, &str) -> bool) -> bool {
         let mut versions = self.old.iter().chain([&self.new]);
         versions.all(|code| self.diff.hunks.iter().all(|hunk| check(hunk, code)))
     }
@@ -95,8 +95,8 @@ impl PatchedFile<'_> {
     /// would guess, or silently search the new code.
     fn can_merge(&self) -> bool {
         self.diff.hunks.iter().all(|hunk| {
-            let match_lines = hunk.match_lines(self.old.as_deref().unwrap_or_default());
-            match_lines.len() == 1 || match_lines.contains(&hunk.start)
+            let match_starts = hunk.match_starts(self.old.as_deref().unwrap_or_default());
+            match_starts.len() == 1 || match_starts.contains(&hunk.start_line)
         })
     }
 }
@@ -105,14 +105,16 @@ impl PatchedFile<'_> {
 fn rebase(repository: &Path, patch: &Patch) -> Result<String> {
     let mut files = Vec::new();
     for diff in hunks::parse(&patch.text) {
-        let old = diff.base.and_then(|hash| run_git(repository, ["cat-file", "blob", hash]).ok());
+        let old =
+            diff.base_hash.and_then(|hash| run_git(repository, ["cat-file", "blob", hash]).ok());
         let old = old.map(String::from_utf8).transpose()?;
         // Git reports a missing file.
         let new = fs::read_to_string(repository.join(diff.path)).unwrap_or_default();
         files.push(PatchedFile { diff, old, new });
     }
-    let is_unique =
-        |file: &PatchedFile<'_>| file.all_hunks(|hunk, code| hunk.match_lines(code).len() <= 1);
+    let is_unique = |file: &PatchedFile<'_>| {
+        file.all_hunks_satisfy(|hunk, code| hunk.match_starts(code).len() <= 1)
+    };
     if files.iter().all(is_unique) && git::apply(repository, &["--check"], &patch.text).is_ok() {
         return Ok(patch.text.clone());
     }
@@ -133,9 +135,9 @@ fn apply(repository: &Path, patch: &Patch, files: &[PatchedFile<'_>]) -> Result<
     }
     // Git reduces the context only for the hunks that do not match with it.
     let is_certain = |file: &PatchedFile<'_>| {
-        file.all_hunks(|hunk, code| match hunk.match_lines(&file.new).len() {
-            0 => hunk.match_lines_without_context(code).len() == 1,
-            _ => hunk.match_lines(code).len() == 1,
+        file.all_hunks_satisfy(|hunk, code| match hunk.match_starts(&file.new).len() {
+            0 => hunk.match_starts_without_context(code).len() == 1,
+            _ => hunk.match_starts(code).len() == 1,
         })
     };
     if !files.iter().all(is_certain) {
@@ -154,7 +156,7 @@ fn diff(repository: &Path, files: &[PatchedFile<'_>]) -> Result<String> {
             let arguments = DIFF_ARGS.split(' ').chain([&*context, "--", file.diff.path]);
             let diff = String::from_utf8(run_git(repository, arguments)?)?;
             let mut hunks = hunks::parse(&diff).into_iter().flat_map(|file| file.hunks);
-            if hunks.all(|hunk| hunk.match_lines(&file.new).len() <= 1) {
+            if hunks.all(|hunk| hunk.match_starts(&file.new).len() <= 1) {
                 all += &diff;
                 break;
             }

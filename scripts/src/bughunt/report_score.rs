@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use super::facts::{self, Functions};
+use super::facts::{self, FunctionIndex};
 use super::options::Options;
 use super::runners::counts_as_caught;
 use super::temp_copy::TempCopy;
@@ -29,11 +29,10 @@ const TABLE_HEADER: &str =
 struct Scorer<'a> {
     options: &'a Options,
     runner: Runner,
-    /// The folder for the reports.
-    folder: PathBuf,
+    report_dir: PathBuf,
     cases: usize,
     /// For each column of the table, the number of reports that have all their facts.
-    complete_counts: [usize; 3],
+    complete_by_column: [usize; 3],
     /// The reports that lack a fact, and are not declared as incomplete.
     regressed: Vec<String>,
     /// The reports that are declared as incomplete, but now have all their facts.
@@ -48,17 +47,17 @@ pub(super) fn run(
     chosen: &[Patch],
     stop: &StopFlag,
 ) -> Result<bool> {
-    check_switches(all, chosen, &options.split)?;
-    let folder = Workspace::at(root).target_folder()?.join("reports");
-    let copy = folder.join("tree");
+    validate_bug_names(all, chosen, &options.split)?;
+    let report_dir = Workspace::at(root).target_folder()?.join("reports");
+    let copy = report_dir.join("tree");
     let workspace = patch_all(root, options, all, &copy)?;
     let runner = Runner::new(Clock::Virtual, Some(options.timeout(TIMEOUT)), stop.clone());
     let mut scorer = Scorer {
         options,
         runner: runner.context("cannot create a temporary folder")?,
-        folder,
+        report_dir,
         cases: 0,
-        complete_counts: [0; 3],
+        complete_by_column: [0; 3],
         regressed: Vec::new(),
         improved: Vec::new(),
     };
@@ -72,7 +71,7 @@ pub(super) fn run(
 }
 
 /// Checks the names of bugs in the headers and in `--split`. A service's bug may be in its Raft.
-fn check_switches(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Result<()> {
+fn validate_bug_names(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Result<()> {
     let mut scored = Vec::new();
     for patch in chosen {
         let Some((_, cases)) = patch.cases() else { continue };
@@ -100,7 +99,7 @@ fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Resu
     }
     let workspace = Workspace { target: Some(copy.join("target")), ..Workspace::at(copy) };
     if !copy.exists() {
-        // These files keep their times, so that Cargo accepts the libraries.
+        // The copies keep their modification times, so Cargo reuses the cached libraries.
         copies::copy_files(root, copy)?;
         copies::copy_build_cache(&Workspace::at(root), &workspace)?;
     }
@@ -117,14 +116,14 @@ impl Scorer<'_> {
         if list.is_empty() {
             return Ok(());
         }
-        let mut functions = Functions::default();
+        let mut functions = FunctionIndex::default();
         for file in patch.text.lines().filter_map(|line| line.strip_prefix("+++ b/")) {
             let path = copy.join(file);
             let source = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
-            functions.add(&path, &source)?;
+            functions.add_file(&path, &source)?;
         }
         for fact in list.iter().flat_map(|case| &case.facts) {
-            functions.check(fact)?;
+            functions.ensure_functions_exist(fact)?;
         }
         let whole = Filter { binary: binary.to_owned(), text: String::new() };
         let tests = verify::build_tests(workspace, &[whole])?;
@@ -142,7 +141,7 @@ impl Scorer<'_> {
         case: &Case,
         cases: &Cases,
         test: &Test,
-        functions: &Functions,
+        functions: &FunctionIndex,
     ) -> Result<()> {
         let columns = [
             (case.name(), case.switch.clone()),
@@ -152,11 +151,11 @@ impl Scorer<'_> {
         self.runner.has_views = case.has_views;
         self.cases += 1;
         let mut row = format!("| {} |", case.name());
-        let mut likely = case.seeds.clone();
+        let mut likely_seeds = case.seeds.clone();
         for (column, (name, switches)) in columns.into_iter().enumerate() {
             let mut lacking = Vec::new();
-            if let Some((seed, report)) = self.save_report(&name, test, &switches, &likely)? {
-                likely.insert(0, seed);
+            if let Some((seed, report)) = self.save_report(&name, test, &switches, &likely_seeds)? {
+                likely_seeds.insert(0, seed);
                 for fact in case.facts.iter().filter(|it| !facts::has_fact(&report, it, functions))
                 {
                     lacking.push(fact.text.replace('|', "or"));
@@ -167,7 +166,7 @@ impl Scorer<'_> {
             let is_declared = cases.incomplete.contains(&name);
             if lacking.is_empty() {
                 row += " complete |";
-                self.complete_counts[column] += 1;
+                self.complete_by_column[column] += 1;
                 if is_declared {
                     self.improved.push(name);
                 }
@@ -187,18 +186,18 @@ impl Scorer<'_> {
         name: &str,
         test: &Test,
         switches: &str,
-        likely: &[u64],
+        likely_seeds: &[u64],
     ) -> Result<Option<(u64, String)>> {
         // The width of the user's terminal must not split the words of a fact.
         let variables = [("SPLIT".into(), switches.into()), ("COLUMNS".into(), "100000".into())];
         let test = Test { variables: variables.into(), ..test.clone() };
-        let path = self.folder.join(name.replace([':', '/'], "-") + ".txt");
+        let path = self.report_dir.join(name.replace([':', '/'], "-") + ".txt");
         let seeds = Seeds {
             start: self.options.first_seed,
             count: self.options.seeds.unwrap_or(MAX_SEEDS),
         };
         let others = (0..seeds.count).map(|offset| seeds.at(offset));
-        for seed in likely.iter().copied().chain(others) {
+        for seed in likely_seeds.iter().copied().chain(others) {
             // One run per process, because a batch prints a different report.
             if let Some(failed) = search::run_seed(&self.runner, &test, seed)? {
                 files::write(Some(&path), || format!("SPLIT={switches}\n{}", failed.output))?;
@@ -210,11 +209,11 @@ impl Scorer<'_> {
     }
 
     fn summary(&self) -> String {
-        let [alone, leak, second] = self.complete_counts;
+        let [alone, leak, second] = self.complete_by_column;
         let mut text = format!(
             "| complete, of {} | {alone} | {leak} | {second} |\n\nthe reports are in {}\n",
             self.cases,
-            printing::escaped_name(&self.folder)
+            printing::escaped_name(&self.report_dir)
         );
         for (heading, names) in
             [("complete, but in `Incomplete:`", &self.improved), ("lost facts", &self.regressed)]

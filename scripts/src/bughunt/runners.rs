@@ -39,7 +39,7 @@ impl Runners {
 
     /// Returns the runner for a second search, if a view has caused this failure. Views do not
     /// change a run, so any other failure happens without them too.
-    pub(super) fn for_retry(&self, kind: FailureKind) -> Option<&Runner> {
+    pub(super) fn for_retry_without_views(&self, kind: FailureKind) -> Option<&Runner> {
         self.without_views.as_ref().filter(|_| kind == FailureKind::BrokenRule)
     }
 }

@@ -68,13 +68,17 @@ pub(super) struct Search {
     jobs: u64,
     /// The time after which a search ends early.
     max_secs: f64,
-    /// How many seconds each test has taken per seed when it last passed.
-    costs: Mutex<BTreeMap<(String, String), f64>>,
+    /// Measured when each test last passed.
+    secs_per_seed: Mutex<BTreeMap<(String, String), f64>>,
 }
 
 impl Search {
     pub(super) fn new(jobs: u64, max_secs: Option<f64>) -> Self {
-        Search { jobs, max_secs: max_secs.unwrap_or(f64::INFINITY), costs: Mutex::default() }
+        Search {
+            jobs,
+            max_secs: max_secs.unwrap_or(f64::INFINITY),
+            secs_per_seed: Mutex::default(),
+        }
     }
 
     /// Runs the tests in rounds, up to the first failure. A round runs every test with new
@@ -90,8 +94,8 @@ impl Search {
         mut without_bug: impl FnMut(&FailedRun) -> Result<Option<FailedRun>>,
     ) -> Result<SearchResult> {
         // Cheapest first: a quick failure saves the slow systematic fault injection.
-        let costs = self.costs.lock().expect("no worker panics here").clone();
-        let cost = |test: &Test| costs.get(&test_id(test)).copied().unwrap_or_default();
+        let secs_per_seed = self.secs_per_seed.lock().expect("no worker panics here").clone();
+        let cost = |test: &Test| secs_per_seed.get(&test_id(test)).copied().unwrap_or_default();
         tests.sort_by(|one, other| cost(one).total_cmp(&cost(other)));
         let mut found = SearchResult::default();
         let mut used_secs = 0.0;
@@ -112,7 +116,7 @@ impl Search {
                     };
                     if counts_as_caught(failed.kind) {
                         match without_bug(&failed)? {
-                            // Nothing shows that the test passes without the bug.
+                            // The control run gave no verdict, so the failure proves nothing.
                             Some(again) if !counts_as_caught(again.kind) => failed = again,
                             again => {
                                 found.is_false_alarm = again.is_some();
@@ -144,7 +148,7 @@ impl Search {
         stop_at: StopAt,
         secs_left: f64,
     ) -> Result<Vec<ProcessResult>> {
-        let queue = Mutex::new(Queue { waiting, secs_left, is_closed: false });
+        let queue = Mutex::new(TestQueue { waiting, secs_left, is_closed: false });
         let lock = || queue.lock().expect("no worker panics here");
         let next = || lock().next();
         let work = || {
@@ -156,8 +160,9 @@ impl Search {
                         stop_at == StopAt::FirstCatch && counts_as_caught(failed.kind);
                 } else {
                     lock().secs_left -= result.used_secs;
-                    let mut costs = self.costs.lock().expect("no worker panics here");
-                    costs.insert(test_id(test), result.used_secs / seeds.count as f64);
+                    let mut secs_per_seed =
+                        self.secs_per_seed.lock().expect("no worker panics here");
+                    secs_per_seed.insert(test_id(test), result.used_secs / seeds.count as f64);
                 }
                 all.push(result);
             }
@@ -182,13 +187,13 @@ pub(super) fn test_id(test: &Test) -> (String, String) {
 }
 
 /// The tests that the workers share.
-struct Queue<'a, 't> {
+struct TestQueue<'a, 't> {
     waiting: &'a mut Vec<&'t Test>,
     secs_left: f64,
     is_closed: bool,
 }
 
-impl<'t> Queue<'_, 't> {
+impl<'t> TestQueue<'_, 't> {
     fn next(&mut self) -> Option<&'t Test> {
         if self.is_closed || self.secs_left < 0.0 || self.waiting.is_empty() {
             return None;
@@ -213,7 +218,7 @@ fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
     let failed = outcome.runs.into_iter().find_map(|run| {
         let failure = run.failure?;
         let mut output = String::from_utf8_lossy(&output).into_owned();
-        // Only the runner knows of a timeout or a crash, so its message comes too.
+        // Timeouts and crashes are not in the test's output, so append the runner's message.
         if run.measured.is_none() {
             output += &format!("{}\n", failure.message);
         }

@@ -16,11 +16,11 @@ const MARKERS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
 const HEADER: [&str; 6] =
     ["Bug", "Breaks", "Kind", "The course's tests", "Torture tests", "First line of the failure"];
 
-/// How the cell of a suite begins if all its runs passed: with enough seeds, and with fewer.
+/// The prefix of a suite's cell if all runs passed: with enough seeds, and with too few.
 const MISSED_PREFIX: &str = "missed in ";
 const UNDECIDED_PREFIX: &str = "not decided in ";
 
-/// How it begins if a run has ended without a verdict, as after a timeout.
+/// The prefix if a run ended without a verdict, as after a timeout.
 const UNFINISHED_PREFIX: &str = "not decided: no verdict from ";
 
 const MAX_MESSAGE_CHARS: usize = 120;
@@ -30,7 +30,7 @@ pub(crate) fn format_terminal(findings: &[(&Bug, Outcome)]) -> String {
     table.load_preset(presets::UTF8_FULL_CONDENSED);
     table.set_content_arrangement(ContentArrangement::Dynamic).set_header(HEADER);
     for (bug, finding) in findings {
-        table.add_row(cells(bug, finding).map(|cell| printing::escaped(&cell).into_owned()));
+        table.add_row(row_cells(bug, finding).map(|cell| printing::escaped(&cell).into_owned()));
     }
     table.to_string()
 }
@@ -54,7 +54,7 @@ pub(crate) fn views_summary(findings: &[(&Bug, Outcome)]) -> String {
     super::runners::summary(caught, &names)
 }
 
-fn cells(bug: &Bug, finding: &Outcome) -> [String; 6] {
+fn row_cells(bug: &Bug, finding: &Outcome) -> [String; 6] {
     let [course, torture, message] = match finding {
         Outcome::Tested(both) => {
             let [course, torture] = &**both;
@@ -148,8 +148,9 @@ impl Document {
 
 /// Returns the tables in Markdown, and a sentence with the total numbers of bugs.
 fn markdown_section(old: &str, all: &[Bug], findings: &[(&Bug, Outcome)]) -> String {
-    let row =
-        |(bug, finding): &(&Bug, Outcome)| (bug.name.clone(), markdown_row(&cells(bug, finding)));
+    let row = |(bug, finding): &(&Bug, Outcome)| {
+        (bug.name.clone(), markdown_row(&row_cells(bug, finding)))
+    };
     let new: BTreeMap<String, String> = findings.iter().map(row).collect();
     let row_of = |bug: &Bug| {
         let begin = format!("| {} | ", bug.name);
@@ -220,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn too_few_seeds_decide_nothing() {
+    fn too_few_seeds_are_reported_as_undecided() {
         let passed = |seeds| Verdict { seeds, cpu_secs: 1.0, ..Verdict::default() };
         let cells = verdict_cells(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
@@ -236,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_have_no_folders() {
+    fn abridging_strips_folders_from_paths() {
         let message = "cannot read /tmp/a-1b2c/mr-out-9: No such file";
         assert_eq!(abridge_message(message), "cannot read mr-out-9: No such file");
         assert_eq!(abridge_message(&"x".repeat(1000)).len(), MAX_MESSAGE_CHARS);

@@ -36,13 +36,13 @@ impl TempCopy {
         self.folder.path().join("tree")
     }
 
-    pub(crate) fn target(&self) -> PathBuf {
+    pub(crate) fn target_dir(&self) -> PathBuf {
         self.folder.path().join("target")
     }
 
     /// Returns the workspace, which Cargo builds in a target folder of its own.
     pub(crate) fn workspace(&self) -> Workspace {
-        let target = Some(self.target());
+        let target = Some(self.target_dir());
         Workspace { target, ..Workspace::at(&self.root()) }
     }
 

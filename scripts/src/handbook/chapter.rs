@@ -25,9 +25,9 @@ pub(crate) enum WorkspaceKind {
 /// A command and the output that the text shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Example {
-    /// The file of the chapter, from the top of the repository.
+    /// The chapter's path, relative to the repository root.
     pub(crate) chapter: PathBuf,
-    /// The number of the command's line, from 1.
+    /// The command's 1-based line number.
     pub(crate) line: usize,
     pub(crate) workspace: WorkspaceKind,
     pub(crate) command: String,
@@ -36,7 +36,7 @@ pub(crate) struct Example {
 
 #[derive(Debug)]
 pub(crate) struct Chapter {
-    /// The file, from the top of the repository.
+    /// Relative to the repository root.
     pub(crate) path: PathBuf,
     lines: Vec<String>,
     /// New outputs: the lines that they replace, and their text.
@@ -110,7 +110,7 @@ impl Chapter {
 mod tests {
     use super::*;
 
-    const TEXT: &str = "\
+    const SAMPLE_CHAPTER: &str = "\
 Text.
 ```console
 $ one
@@ -129,7 +129,7 @@ $ three
 
     #[test]
     fn commands_are_found_and_their_output_is_replaced() {
-        let mut chapter = Chapter::new("a.md".into(), TEXT);
+        let mut chapter = Chapter::new("a.md".into(), SAMPLE_CHAPTER);
         let examples = chapter.examples();
         let found: Vec<_> =
             examples.iter().map(|found| (found.line, &*found.command, &*found.output)).collect();
@@ -138,7 +138,7 @@ $ three
         assert_eq!(examples[2].workspace, WorkspaceKind::Bug("raft/slow".to_owned()));
         chapter.replace_output(&examples[0], "new\n".to_owned());
         chapter.replace_output(&examples[1], "2\n2\n".to_owned());
-        let new = TEXT.replace("1\n1\n", "new\n").replace("$ two\n", "$ two\n2\n2\n");
+        let new = SAMPLE_CHAPTER.replace("1\n1\n", "new\n").replace("$ two\n", "$ two\n2\n2\n");
         assert_eq!(chapter.text(), new);
     }
 }

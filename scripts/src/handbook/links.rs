@@ -18,7 +18,7 @@ const STUDENT_PAGES_DIR: &str = "course/starter/workspace";
 struct MarkdownFile {
     /// The targets of the links, with their lines.
     links: Vec<(usize, String)>,
-    /// The names of the headings in links: `a-plan`.
+    /// The URL fragments of the headings, such as `a-plan`.
     anchors: Vec<String>,
 }
 
@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_links_of_this_repository_lead_somewhere() {
+    fn this_repository_has_no_broken_links() {
         assert_eq!(check(&handout::kit().unwrap()).unwrap(), Vec::<String>::new());
     }
 

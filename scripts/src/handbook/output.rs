@@ -12,11 +12,11 @@
 //! The text leaves out what Cargo prints about its own work, test binaries without a
 //! matching test, and the tester's remarks about long tests.
 
-/// A line of the text that matches any lines.
-const ANY_LINES: &str = "...";
+/// On a line of its own, matches any number of lines.
+const LINES_WILDCARD: &str = "...";
 
-/// The start or the end of a line of the text that matches any text.
-const ANY_TEXT: char = '…';
+/// At the start or end of a line, matches any text.
+const TEXT_WILDCARD: char = '…';
 
 /// The number of characters after which `abridge` truncates a line.
 const MAX_LINE_CHARS: usize = 170;
@@ -39,8 +39,7 @@ const SLOW_TEST_PREFIXES: [&str; 2] = ["still running after ", "note: to save ti
 /// The end of libtest's note on a long test, which appears only on a slow machine.
 const SLOW_TEST_SUFFIX: &str = " has been running for over 60 seconds";
 
-/// Units after a number.
-const UNITS: [&str; 5] = ["", "s", "ms", "us", "MB"];
+const UNIT_SUFFIXES: [&str; 5] = ["", "s", "ms", "us", "MB"];
 
 /// What follows a count of tests or runs.
 const COUNT_SUFFIXES: [&str; 6] =
@@ -64,8 +63,7 @@ pub(crate) fn strip_noise(output: &str) -> String {
     kept.join("\n").trim_end().to_owned()
 }
 
-/// Returns whether a test has failed.
-pub(crate) fn has_failed(output: &str) -> bool {
+pub(crate) fn has_failed_test(output: &str) -> bool {
     output.lines().any(|line| line.starts_with("test ") && line.ends_with(" ... FAILED"))
 }
 
@@ -84,11 +82,11 @@ pub(crate) fn abridge(output: &str) -> String {
         kind = next;
         if next.is_none_or(|limit| count <= limit) {
             kept.push(truncate_line(line));
-        } else if kept.last().is_some_and(|last| last != ANY_LINES) {
-            kept.push(ANY_LINES.to_owned());
+        } else if kept.last().is_some_and(|last| last != LINES_WILDCARD) {
+            kept.push(LINES_WILDCARD.to_owned());
         }
-        if has_failed(line) {
-            kept.push(ANY_LINES.to_owned());
+        if has_failed_test(line) {
+            kept.push(LINES_WILDCARD.to_owned());
             break;
         }
     }
@@ -110,12 +108,12 @@ fn max_list_lines(line: &str) -> Option<usize> {
 /// which each new test changes.
 fn truncate_line(line: &str) -> String {
     if let Some((counts, _)) = line.split_once("0 measured; ") {
-        return format!("{counts}{ANY_TEXT}");
+        return format!("{counts}{TEXT_WILDCARD}");
     }
     let Some((end, _)) = line.char_indices().nth(MAX_LINE_CHARS) else { return line.to_owned() };
     let start = &line[..end];
     let end = start.trim_end().rfind(' ').filter(|&end| end > MAX_LINE_CHARS / 2).unwrap_or(end);
-    format!("{}{ANY_TEXT}", &line[..end])
+    format!("{}{TEXT_WILDCARD}", &line[..end])
 }
 
 /// Returns whether Cargo prints this line about its own work. Such lines are indented.
@@ -129,10 +127,10 @@ fn is_cargo_status(line: &str) -> bool {
 /// does not match.
 pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
     let (text, output) = (normalized_lines(text), normalized_lines(output));
-    // The numbers of lines of the output that the text up to here can match.
+    // The lengths of the output prefixes that match the expected lines so far.
     let mut matched = vec![0];
     for line in &text {
-        let next: Vec<usize> = if line == ANY_LINES {
+        let next: Vec<usize> = if line == LINES_WILDCARD {
             let first = matched[0];
             (first..=output.len()).collect()
         } else {
@@ -154,8 +152,8 @@ pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
 
 /// Returns whether a line of the text matches a line of the output.
 fn line_matches(line: &str, printed: &str) -> bool {
-    let known = line.trim_matches(ANY_TEXT);
-    match (line.starts_with(ANY_TEXT), line.ends_with(ANY_TEXT)) {
+    let known = line.trim_matches(TEXT_WILDCARD);
+    match (line.starts_with(TEXT_WILDCARD), line.ends_with(TEXT_WILDCARD)) {
         (true, true) => printed.contains(known),
         (true, false) => printed.ends_with(known),
         (false, true) => printed.starts_with(known),
@@ -212,7 +210,7 @@ fn is_number(word: &str) -> bool {
         return digits.chars().all(|digit| digit.is_ascii_hexdigit());
     }
     let unit = word.trim_start_matches(|c: char| c.is_ascii_digit() || c == '.');
-    word.starts_with(|first: char| first.is_ascii_digit()) && UNITS.contains(&unit)
+    word.starts_with(|first: char| first.is_ascii_digit()) && UNIT_SUFFIXES.contains(&unit)
 }
 
 #[cfg(test)]
@@ -257,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_order_and_gaps_may_differ() {
+    fn comparison_ignores_numbers_test_order_and_elided_lines() {
         let output = "seed 0x1f\nTest (2A): b ...\n  ... Passed --   4.0  3\ntest b_2A ... ok\n\
                       Test (2A): a ...\n  ... Passed --   3.1  3\ntest a_2A ... ok\n\
                       finished in 0.25s\nend";
@@ -292,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_can_leave_out_a_count() {
+    fn a_wildcard_matches_a_count() {
         let result = "test result: ok. 3 passed; 0 failed; 0 ignored; 0 measured; 95 filtered out";
         assert_eq!(abridge(result), "test result: ok. 3 passed; 0 failed; 0 ignored; …");
         assert_eq!(compare(&abridge(result), result), Ok(()));
@@ -304,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_remark_moves_with_its_test() {
+    fn indented_lines_are_sorted_with_their_test() {
         let sweep = "Test: a sweep ...\n  9 runs pass\n  ... Passed\ntest sweep ... ok\n";
         let storm = "Test: a storm ...\n  ... Passed\ntest storm ... ok\n";
         let text = format!("{sweep}{storm}");

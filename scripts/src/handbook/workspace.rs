@@ -159,7 +159,6 @@ fn with_dev_profile(command: &str) -> String {
     })
 }
 
-/// Sets the modification time of a file to the present.
 fn touch(path: &Path) -> std::io::Result<()> {
     File::options().append(true).open(path)?.set_modified(SystemTime::now())
 }

@@ -47,7 +47,7 @@ pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()>
         rest.remove(at);
         release = true;
     }
-    let mut binary = Command::new(build(&root, &lab, release)?);
+    let mut binary = Command::new(build_server_binary(&root, &lab, release)?);
     binary.arg("--data").arg(root.join("cluster-data").join(&lab));
     exec(binary.args(rest))
 }
@@ -74,10 +74,9 @@ fn cluster_labs(root: &Path) -> Vec<String> {
     labs
 }
 
-/// Builds the server binary of a lab, and returns its path.
-fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
+fn build_server_binary(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     #[derive(serde::Deserialize)]
-    struct Message {
+    struct CargoMessage {
         executable: Option<PathBuf>,
     }
 
@@ -87,6 +86,7 @@ fn build(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
     command.args(release.then_some("--release"));
     command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     let messages = cargo::output(&mut command, false)?;
-    let binary = messages.lines().find_map(|line| cargo::parse::<Message>(line).ok()?.executable);
+    let binary =
+        messages.lines().find_map(|line| cargo::parse::<CargoMessage>(line).ok()?.executable);
     binary.with_context(|| format!("Cargo has built no binary for {lab}"))
 }

@@ -42,14 +42,14 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     if skips {
         let torture = progress.pending_torture().context("there is no torture test to skip")?;
         if torture.failing().next().is_none() {
-            Round::new(&root, &folders, stop.clone(), false)?.run(&[])?;
+            TestRound::new(&root, &folders, stop.clone(), false)?.run(&[])?;
         }
         Progress::read(&root, &folders)?.skip_failures()?;
     }
     if watching {
         return watch(&root, &folders, &progress.packages(), &stop).map(|()| Exit::Done);
     }
-    stdout::print(Round::new(&root, &folders, stop.clone(), false)?.run(&[])?)?;
+    stdout::print(TestRound::new(&root, &folders, stop.clone(), false)?.run(&[])?)?;
     Ok(if stop.interrupted() { Exit::Incomplete } else { Exit::Done })
 }
 
@@ -66,13 +66,13 @@ fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFl
     let mut saved = None;
     let mut active = None;
     while !signals.interrupted() {
-        // The round reports an error.
+        // Ignore an error here, because the round below reports it.
         if let Ok(progress) = Progress::read(root, folders) {
             active = progress.active_package(active.as_deref(), saved);
         }
         let first = Vec::from_iter(saved.into_iter().chain(active.as_deref()));
         let stop = signals.for_next_batch();
-        let round = Round::new(root, folders, stop.clone(), true)?;
+        let round = TestRound::new(root, folders, stop.clone(), true)?;
         let written = thread::scope(|scope| {
             scope.spawn(|| {
                 while !stop.requested() && scan() == files {
@@ -116,24 +116,23 @@ struct TestBatch<'a> {
 }
 
 /// The runs with one version of the code.
-struct Round<'a> {
+struct TestRound<'a> {
     root: &'a Path,
     folders: &'a BuildDirs,
     watching: bool,
     stop: StopFlag,
     runner: Runner,
-    /// The tests of each package that is built.
-    built: BTreeMap<String, Vec<Test>>,
+    built_tests: BTreeMap<String, Vec<Test>>,
     /// The packages and names of the tests that have run, and their numbers of seeds.
     tried: BTreeSet<(String, String, u64)>,
 }
 
-impl<'a> Round<'a> {
+impl<'a> TestRound<'a> {
     fn new(root: &'a Path, folders: &'a BuildDirs, stop: StopFlag, watching: bool) -> Result<Self> {
         let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
         runner.has_summaries = watching;
-        Ok(Round { root, folders, watching, stop, runner, built: [].into(), tried: [].into() })
+        Ok(Self { root, folders, watching, stop, runner, built_tests: [].into(), tried: [].into() })
     }
 
     /// Runs tests until some fail, and returns the next step. The packages `first` come before
@@ -141,7 +140,7 @@ impl<'a> Round<'a> {
     fn run(mut self, first: &[&str]) -> Result<String> {
         loop {
             let progress = Progress::read(self.root, self.folders)?;
-            match self.advance(&progress, first) {
+            match self.run_next_tests(&progress, first) {
                 Ok(true) => {}
                 Ok(false) => break,
                 // The compiler's message is the next step.
@@ -156,11 +155,11 @@ impl<'a> Round<'a> {
     }
 
     /// Runs the tests that come next. Returns whether there were some, and all have passed.
-    fn advance(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
+    fn run_next_tests(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
         if let Some(torture) = progress.pending_torture() {
             let package = &torture.package;
             let mut tests =
-                self.untried(package, torture.tests.iter().filter(|it| it.needs_rerun()));
+                self.untried_tests(package, torture.tests.iter().filter(|it| it.needs_rerun()));
             // Those that have passed come last: the new part or a fix may have broken them.
             tests.sort_by_key(|test| test.has_passed());
             let is_due = tests.first().is_some_and(|test| !test.has_passed());
@@ -175,7 +174,8 @@ impl<'a> Round<'a> {
         }
         if self.watching {
             for package in first.iter().copied().chain(progress.next_package()) {
-                let mut tests = self.untried(package, progress.tests_so_far(package).into_iter());
+                let mut tests =
+                    self.untried_tests(package, progress.unlocked_tests(package).into_iter());
                 tests.sort_by_key(|test| test.failed == 0);
                 if !tests.is_empty() {
                     return self.run_tests(package, &tests, "test");
@@ -185,7 +185,7 @@ impl<'a> Round<'a> {
         Ok(false)
     }
 
-    fn untried<'t>(
+    fn untried_tests<'t>(
         &self,
         package: &str,
         tests: impl Iterator<Item = &'t TestHistory>,
@@ -201,7 +201,7 @@ impl<'a> Round<'a> {
                 break;
             }
             self.tried.insert((package.to_owned(), history.name.clone(), 1));
-            let mut batch = self.prepare(package, history)?;
+            let mut batch = self.new_batch(package, history)?;
             have_passed &= self.run_seeds(&mut batch, 1)?;
             self.save(&batch, false);
         }
@@ -218,7 +218,7 @@ impl<'a> Round<'a> {
         error_line!("{} failed before; trying {all} seeds", counted(done, "test"));
         let mut batches = Vec::new();
         for fix in fixes {
-            let mut batch = self.prepare(fix.package, fix.test)?;
+            let mut batch = self.new_batch(fix.package, fix.test)?;
             if !self.run_seeds(&mut batch, 1)? {
                 self.save(&batch, false);
                 return Ok(false);
@@ -240,18 +240,20 @@ impl<'a> Round<'a> {
     }
 
     /// Finds a test, and builds its package if necessary.
-    fn prepare<'t>(&mut self, package: &str, history: &'t TestHistory) -> Result<TestBatch<'t>> {
+    fn new_batch<'t>(&mut self, package: &str, history: &'t TestHistory) -> Result<TestBatch<'t>> {
         let workspace = Workspace::at(self.root);
-        if !self.built.contains_key(package) {
+        if !self.built_tests.contains_key(package) {
             let mut labs = workspace.labs()?;
             labs.retain(|lab| lab.package == package);
-            let built = workspace.tests(&labs).map_err(|_| anyhow!("cannot build {package}"))?;
-            self.built.insert(package.to_owned(), built);
+            let built_tests =
+                workspace.tests(&labs).map_err(|_| anyhow!("cannot build {package}"))?;
+            self.built_tests.insert(package.to_owned(), built_tests);
         }
-        let built = &self.built[package];
-        let any = built.first().with_context(|| format!("{package} has no tests"))?;
-        let found =
-            built.iter().find(|it| it.name() == history.name && !it.path.starts_with("mine::"));
+        let built_tests = &self.built_tests[package];
+        let any = built_tests.first().with_context(|| format!("{package} has no tests"))?;
+        let found = built_tests
+            .iter()
+            .find(|it| it.name() == history.name && !it.path.starts_with("mine::"));
         // A test that the build has left out fails, because it does not run.
         let test = found.cloned().unwrap_or(Test { path: history.name.clone(), ..any.clone() });
         let results = Results::new(Clock::Virtual, std::slice::from_ref(&test));

@@ -27,7 +27,7 @@ use handout::record::Record;
 pub(super) struct Progress {
     /// In the order of the course.
     parts: Vec<Part>,
-    tortures: Vec<TortureSuite>,
+    torture_suites: Vec<TortureSuite>,
     batches: Vec<Batch>,
     sources: Present,
     skipped: SkipList,
@@ -51,7 +51,7 @@ struct Part {
     /// The chapter of the handbook.
     chapter: PathBuf,
     /// What the part adds to the state view.
-    view: Option<&'static str>,
+    state_view_hint: Option<&'static str>,
     /// Whether the workspace came with a solution of the lab.
     is_solved: bool,
     /// The folders of its lab and of that lab's dependencies.
@@ -64,8 +64,7 @@ struct Part {
     sim_tests: Vec<TestHistory>,
 }
 
-/// Prints the state of each part.
-pub(super) fn status() -> Result<()> {
+pub(super) fn print_status() -> Result<()> {
     stdout::print(status_table(&Progress::read_current()?))
 }
 
@@ -84,8 +83,7 @@ fn status_table(progress: &Progress) -> String {
     text + &progress.next_step()
 }
 
-/// Prints the points of each part.
-pub(super) fn points() -> Result<()> {
+pub(super) fn print_points() -> Result<()> {
     stdout::print(points_table(&Progress::read_current()?.parts))
 }
 
@@ -138,10 +136,15 @@ impl Progress {
     fn new(handout: &Handout, root: &Path, batches: Vec<Batch>, skipped: SkipList) -> Self {
         let sources = Present::at(root);
         let parts = parts_of(handout, root, &sources, &batches);
-        let mut progress = Progress { parts, tortures: Vec::new(), batches, sources, skipped };
+        let mut progress =
+            Progress { parts, torture_suites: Vec::new(), batches, sources, skipped };
         for in_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
             if in_lab[0].is_done() && !in_lab[0].is_solved {
-                progress.tortures.push(progress.torture_suite(handout.edition, root, &in_lab[0]));
+                progress.torture_suites.push(progress.torture_suite(
+                    handout.edition,
+                    root,
+                    &in_lab[0],
+                ));
             }
         }
         progress
@@ -150,7 +153,7 @@ impl Progress {
     /// Returns the torture tests of the lab that begins with this part.
     fn torture_suite(&self, edition: &Edition, root: &Path, first: &Part) -> TortureSuite {
         let Part { lab, package, folders, .. } = first;
-        // A part that only helps is finished with the part of the lab above that has its tag.
+        // A helper part is finished once the part with the same tag in a dependent lab is.
         let is_finished = |tag| {
             let uses_lab =
                 |part: &&Part| part.lab == *lab || part.lab.builds_on.contains(&lab.package);
@@ -174,7 +177,8 @@ impl Progress {
             let is_own = |it: &&Batch| it.package == *package && name::leaf(&it.test) == test;
             let own = self.batches.iter().filter(is_own);
             let total = TestHistory::new(test.to_owned(), own, |it| self.sources.has(it, folders));
-            if total.failed > 0 && self.skipped.has(package, test, self.finished_parts()) {
+            if total.failed > 0 && self.skipped.contains(package, test, self.finished_part_count())
+            {
                 torture.skipped.push(total);
             } else {
                 torture.tests.push(total);
@@ -187,15 +191,17 @@ impl Progress {
 
     /// Returns the first lab whose torture tests come before the next part.
     pub(super) fn pending_torture(&self) -> Option<&TortureSuite> {
-        self.tortures.iter().find(|torture| torture.pending().next().is_some())
+        self.torture_suites.iter().find(|torture| torture.pending().next().is_some())
     }
 
     /// Returns the unproven fixes among the tests of the finished parts and their torture tests.
     pub(super) fn unproven_fixes(&self) -> Vec<UnprovenFix<'_>> {
         let done = self.parts.iter().filter(|part| part.is_done() && !part.is_solved);
-        let tortures = self.tortures.iter().map(|torture| (&torture.package, &torture.tests));
+        let torture_suites =
+            self.torture_suites.iter().map(|torture| (&torture.package, &torture.tests));
         let mut fixes = Vec::new();
-        for (package, tests) in done.map(|part| (&part.package, &part.tests)).chain(tortures) {
+        for (package, tests) in done.map(|part| (&part.package, &part.tests)).chain(torture_suites)
+        {
             for test in tests.iter().filter(|test| test.has_passed()) {
                 if let Some(open_failure) = &test.open_failure {
                     fixes.push(UnprovenFix {
@@ -218,17 +224,17 @@ impl Progress {
     pub(super) fn skip_failures(&self) -> Result<()> {
         let Some(torture) = self.pending_torture() else { return Ok(()) };
         for test in torture.failing() {
-            self.skipped.add(&torture.package, &test.name, self.finished_parts())?;
+            self.skipped.add(&torture.package, &test.name, self.finished_part_count())?;
         }
         Ok(())
     }
 
-    fn finished_parts(&self) -> usize {
+    fn finished_part_count(&self) -> usize {
         self.parts.iter().filter(|part| part.is_done()).count()
     }
 
-    /// Returns the package on which the student works, given the one before a save. Editing a
-    /// finished lab or a dependency does not switch to that lab.
+    /// Returns the package that the student is working on after saving a file in `saved`. Editing a
+    /// finished lab or a dependency does not switch away from `before`.
     pub(super) fn active_package(
         &self,
         before: Option<&str>,
@@ -256,10 +262,10 @@ impl Progress {
     }
 
     /// Returns the tests of a lab's finished parts, and those of the part after them.
-    pub(super) fn tests_so_far(&self, package: &str) -> Vec<&TestHistory> {
+    pub(super) fn unlocked_tests(&self, package: &str) -> Vec<&TestHistory> {
         let mut tests = Vec::new();
         for part in self.parts.iter().filter(|part| part.package == package) {
-            tests.extend(if part.has_pending_simulated() { &part.sim_tests } else { &part.tests });
+            tests.extend(if part.has_pending_sim_tests() { &part.sim_tests } else { &part.tests });
             if !part.is_done() {
                 break;
             }
@@ -301,7 +307,7 @@ fn parts_of(handout: &Handout, root: &Path, sources: &Present, batches: &[Batch]
             sim_tests,
             lab,
             chapter: format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter())).into(),
-            view: part.view(),
+            state_view_hint: part.view(),
             is_solved: handout.solved.contains(&lab.package),
             tests: with_credit().map(total).collect(),
             points: with_credit().map(|test| part.points(test)).collect(),
@@ -352,7 +358,7 @@ impl Part {
     }
 
     /// Returns whether simulated tests must pass before the slow tests are worth a run.
-    fn has_pending_simulated(&self) -> bool {
+    fn has_pending_sim_tests(&self) -> bool {
         !self.is_done() && self.sim_tests.iter().any(|test| !test.has_passed() || test.is_outdated)
     }
 
@@ -371,8 +377,8 @@ impl Part {
         let passed = self.tests_run().filter(|test| test.failed == 0).count();
         let runs = self.tests_run().map(|test| test.runs).fold(0, u64::saturating_add);
         let failed = self.tests_run().map(|test| test.failed).fold(0, u64::saturating_add);
-        let time = self.ratio_to_go(|test| test.virtual_s, go_times::go_seconds);
-        let rpcs = self.ratio_to_go(|test| test.rpcs, go_times::go_rpcs);
+        let time = self.cost_relative_to_golang(|test| test.virtual_s, go_times::go_seconds);
+        let rpcs = self.cost_relative_to_golang(|test| test.rpcs, go_times::go_rpcs);
         let outdated = if self.is_outdated() { "  (before your last change)" } else { "" };
         let tests = format!("{passed} of {}", self.tests.len());
         let runs = format!("{} of {runs}", runs - failed);
@@ -380,7 +386,7 @@ impl Part {
     }
 
     /// Returns the cost of the tests relative to the Go solution.
-    fn ratio_to_go(
+    fn cost_relative_to_golang(
         &self,
         ours: fn(&TestHistory) -> f64,
         go: fn(&str, &str) -> Option<f64>,
@@ -411,7 +417,6 @@ mod tests {
     use std::fs;
     use std::time::{Duration, SystemTime};
 
-    /// The result of a batch with one run of a test.
     fn one_run(package: &str, name: &str, failure: Option<&str>) -> Batch {
         let failure = failure.map(|message| {
             Failure::new(0, message, None, String::new(), record::earlier::finding(message))
@@ -420,8 +425,7 @@ mod tests {
         past_runs::example_batch(package, name, began, 1, failure)
     }
 
-    /// A run of each test of a part, which has passed.
-    fn passes(handout: &Handout, tag: &str) -> Vec<Batch> {
+    fn passing_batches(handout: &Handout, tag: &str) -> Vec<Batch> {
         let mut batches = Vec::new();
         for part in handout.parts().filter(|part| part.filter() == tag) {
             let names = part.tests.iter().map(|it| handout.edition.test_name(part.lab, it.name));
@@ -472,9 +476,10 @@ mod tests {
         ] {
             let edition = Edition::of(year).unwrap();
             let handout = Handout { edition, labs: edition.labs().collect(), solved: Vec::new() };
-            let batches = Vec::from_iter(finished.split(' ').flat_map(|it| passes(&handout, it)));
+            let batches =
+                Vec::from_iter(finished.split(' ').flat_map(|it| passing_batches(&handout, it)));
             let progress = progress(&handout, &handout::kit().unwrap(), &batches);
-            let torture = progress.tortures.iter().find(|it| it.package == lab).unwrap();
+            let torture = progress.torture_suites.iter().find(|it| it.package == lab).unwrap();
             let has = |name| torture.tests.iter().any(|test| test.name == name);
             assert!((allowed.is_empty() || has(allowed)) && !has(waiting), "{year} {finished}");
         }
@@ -517,14 +522,14 @@ mod tests {
         fs::create_dir_all(folder.path().join("raft/tests")).unwrap();
         fs::write(folder.path().join("raft/tests/a.rs"), "#[test]\nfn late_vote_X() {}").unwrap();
         let state = |batches: &[Batch]| progress(&handout, folder.path(), batches);
-        let mut batches = passes(&handout, "2A");
+        let mut batches = passing_batches(&handout, "2A");
         state(&batches).skip_failures().unwrap();
         batches.push(one_run("raft", "late_vote_X", Some("not yet implemented: 2A: vote")));
         assert!(state(&batches).pending_torture().is_some(), "it had not run");
         for tag in ["2B", "2C", "2D"] {
             state(&batches).skip_failures().unwrap();
             assert!(state(&batches).next_step().starts_with("note: raft has failed late_vote_X\n"));
-            batches.extend(passes(&handout, tag));
+            batches.extend(passing_batches(&handout, tag));
             assert!(state(&batches).pending_torture().is_some(), "{tag}");
         }
         state(&batches).skip_failures().unwrap();
@@ -554,7 +559,7 @@ mod tests {
         // The student has skipped the first lab, and has run one of the three tests of 3A.
         let mut batches = vec![one_run("raft", "re_election_3A", None)];
         assert!(next(&batches).starts_with("next: Raft, part 3A\n  read:"));
-        batches.extend(passes(&handout, "3A"));
+        batches.extend(passing_batches(&handout, "3A"));
         let text = next(&batches);
         assert!(text.starts_with("next: Raft, part 3B\n  read:       book/src/labs/raft-2b.md\n"));
         let table = points_table(&state(&batches).parts).replace(' ', "");
@@ -599,9 +604,9 @@ mod tests {
         assert!(earlier(Some("lost")).starts_with("note: kvsrv has failed basic_2\n  repeat it:"));
         assert!(earlier(Some("not yet implemented: 2: get")).starts_with("next: Raft"));
 
-        batches.extend(["3B", "3C", "3D"].iter().flat_map(|tag| passes(&handout, tag)));
+        batches.extend(["3B", "3C", "3D"].iter().flat_map(|tag| passing_batches(&handout, tag)));
         assert!(next(&batches).starts_with("next: A key/value server, part 2\n"));
-        batches.extend(passes(&handout, "2"));
+        batches.extend(passing_batches(&handout, "2"));
         assert!(next(&batches).starts_with("all parts are done"));
 
         batches[0].unknown = 1;

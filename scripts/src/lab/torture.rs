@@ -52,20 +52,20 @@ impl SkipList {
     }
 
     /// Returns whether a test is skipped while this number of parts is finished.
-    pub(super) fn has(&self, package: &str, test: &str, finished: usize) -> bool {
-        let own = self.line(package, test);
+    pub(super) fn contains(&self, package: &str, test: &str, finished: usize) -> bool {
+        let own = self.entry_key(package, test);
         let mut lines = self.text.lines().filter_map(|line| line.split_once(' '));
         lines.any(|(then, line)| line == own && then.parse().is_ok_and(|then| finished <= then))
     }
 
     pub(super) fn add(&self, package: &str, test: &str, finished: usize) -> Result<()> {
         let file = fs::File::options().create(true).append(true).open(&self.file);
-        let line = format!("{finished} {}\n", self.line(package, test));
+        let line = format!("{finished} {}\n", self.entry_key(package, test));
         file.and_then(|mut file| file.write_all(line.as_bytes()))
             .with_context(|| format!("cannot write {}", escaped_name(&self.file)))
     }
 
-    fn line(&self, package: &str, test: &str) -> String {
+    fn entry_key(&self, package: &str, test: &str) -> String {
         format!("{package} {test} {}", self.workspace)
     }
 }

@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use crate::compare::assert_kept;
 use crate::lab;
 
-fn sample(name: &str) -> PathBuf {
+fn release_fixture(name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(name)
 }
 
@@ -24,16 +24,16 @@ fn read(path: impl AsRef<Path>) -> String {
 fn the_grades_of_a_release_are_merged_without_loss() {
     for (release, status, sheet) in [
         ("ec1a568", 0, "name,points,of,kvsrv 2,notes,kit\nalice,0,10,0,"),
-        ("5b7197e4", 1, &read(sample("5b7197e4/grades.csv"))),
-        ("edfd5597", 1, &read(sample("edfd5597/grades.csv"))),
-        ("1367befd", 1, &read(sample("1367befd/grades.csv"))),
-        ("a4c7f734", 1, &read(sample("a4c7f734/grades.csv"))),
-        ("0a1c48d3", 0, &read(sample("0a1c48d3/grades.csv"))),
-        ("1fee1aa3", 0, &read(sample("1fee1aa3/grades.csv"))),
+        ("5b7197e4", 1, &read(release_fixture("5b7197e4/grades.csv"))),
+        ("edfd5597", 1, &read(release_fixture("edfd5597/grades.csv"))),
+        ("1367befd", 1, &read(release_fixture("1367befd/grades.csv"))),
+        ("a4c7f734", 1, &read(release_fixture("a4c7f734/grades.csv"))),
+        ("0a1c48d3", 0, &read(release_fixture("0a1c48d3/grades.csv"))),
+        ("1fee1aa3", 0, &read(release_fixture("1fee1aa3/grades.csv"))),
     ] {
         let scratch = tempfile::tempdir().unwrap();
         let new = |name| scratch.path().join(name);
-        let files = [sample(release).join("grades.json"), new("all.json"), new("all.csv")];
+        let files = [release_fixture(release).join("grades.json"), new("all.json"), new("all.csv")];
         let [stored, json, csv] = files.each_ref().map(|file| file.to_str().unwrap());
         assert_eq!(
             lab(&["merge", stored, "--json", json, "--csv", csv]).status.code(),
@@ -61,7 +61,7 @@ fn status_shows_the_results_that_a_release_has_kept() {
         let mut tests = fs::File::create(root.join("raft/tests/a.rs")).unwrap();
         tests.write_all(b"#[test]\nfn late_vote_X() {}").unwrap();
         tests.set_modified(UNIX_EPOCH).unwrap();
-        let status = status(root);
+        let status = lab_status_output(root);
         assert!(rows.iter().all(|row| status.contains(row)), "{release}: {status}");
     }
 }
@@ -74,7 +74,7 @@ fn a_result_with_a_hash_is_current_until_its_sources_change() {
 
 fn check_source_hashes(release: &str) {
     let sources: BTreeMap<String, String> =
-        serde_json::from_str(&read(sample(release).join("sources.json"))).unwrap();
+        serde_json::from_str(&read(release_fixture(release).join("sources.json"))).unwrap();
     for (edited, is_outdated) in [
         (None, false),
         (Some("kvraft/tests/kvraft/mine.rs"), false),
@@ -96,7 +96,7 @@ fn check_source_hashes(release: &str) {
             let seconds = if is_outdated { 0 } else { 2_000_000_000 };
             file.set_modified(UNIX_EPOCH + Duration::from_secs(seconds)).unwrap();
         }
-        let status = status(folder.path());
+        let status = lab_status_output(folder.path());
         // One run is from `cargo test`, and two are from dstest.
         assert!(status.contains("kvraft 4A 2 of 14 3 of 3 "), "{edited:?}: {status}");
         assert_eq!(status.contains("before your last change"), is_outdated, "{edited:?}: {status}");
@@ -112,7 +112,7 @@ fn workspace_with_results(release: &str, year: u16) -> TempDir {
     fs::write(root.join(".handout.json"), record.to_string()).unwrap();
     fs::write(root.join("Cargo.toml"), "[workspace]").unwrap();
     fs::create_dir_all(target.join("lab-runs")).unwrap();
-    let stored = sample(release);
+    let stored = release_fixture(release);
     let skips = fs::read_to_string(stored.join("lab-skipped")).unwrap_or_default();
     let skips = skips.replace("/labs", &printing::escaped_name(root));
     fs::write(target.join("lab-skipped"), skips).unwrap();
@@ -125,7 +125,7 @@ fn workspace_with_results(release: &str, year: u16) -> TempDir {
 }
 
 /// Returns the words that `lab status` prints, with single spaces.
-fn status(root: &Path) -> String {
+fn lab_status_output(root: &Path) -> String {
     let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
     lab.arg("status").env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", root.join("target"));
     let output = lab.output().unwrap();

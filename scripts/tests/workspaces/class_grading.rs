@@ -7,7 +7,7 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::kit;
+use crate::repo_root;
 use crate::submissions::{Submissions, lab};
 
 const QUICK_ARGS: [&str; 5] = ["initial_election_2A", "--seeds", "2", "--real", "0"];
@@ -122,7 +122,7 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
     let edition = handout::edition::Edition::of(2023).unwrap();
     let (labs, solved) = (edition.choose(&["raft".to_owned()]).unwrap(), vec!["raft"]);
     let handout = handout::contents::Handout { edition, labs, solved };
-    let items = handout.items(kit()).unwrap();
+    let items = handout.items(repo_root()).unwrap();
     items.iter().try_for_each(|item| item.write(&workspace)).unwrap();
     handout::record::Record::new(&handout, &items, &workspace).unwrap().write(&workspace).unwrap();
     let edit = |name: &str, change: &dyn Fn(String) -> String| {

@@ -1,12 +1,12 @@
-//! Code that fails with the same seeds gets the same points, however its runs end.
+//! Tests that a failed run costs the same points whether it panics, aborts, exits or hangs.
 
 use std::fs;
 
 use crate::hostile_submissions::FORGING_CODE;
 use crate::submissions::Submissions;
 
-/// The start of the function that gets the mistake.
-const MAKE_FN: &str = "pub fn make() -> Arc<KvServer> {";
+/// The signature after which the failure is injected.
+const CONSTRUCTOR_SIGNATURE: &str = "pub fn make() -> Arc<KvServer> {";
 
 const FAILURE_MODES: [(&str, &str); 7] = [
     ("a-panic", "panic!()"),
@@ -23,9 +23,10 @@ fn a_run_that_ends_its_process_costs_as_much_as_a_panic() {
     let class = Submissions::new();
     for (name, code) in FAILURE_MODES {
         class.copy(name, "plain/kvsrv");
-        let mistake =
-            format!("{MAKE_FN} if std::env::var(\"LAB_SEED\").unwrap() == \"0x1\" {{ {code} }}");
-        class.edit(name, "kvsrv/src/server.rs", MAKE_FN, &mistake);
+        let mistake = format!(
+            "{CONSTRUCTOR_SIGNATURE} if std::env::var(\"LAB_SEED\").unwrap() == \"0x1\" {{ {code} }}"
+        );
+        class.edit(name, "kvsrv/src/server.rs", CONSTRUCTOR_SIGNATURE, &mistake);
     }
     let csv = class.folder().with_file_name("grades.csv");
     let scheme = ["--year=2024", "--by-rate", "--seeds=5", "--real=0", "--memory=256"];

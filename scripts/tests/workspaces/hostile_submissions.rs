@@ -3,11 +3,11 @@
 
 use std::process::Command;
 
-use crate::kit;
+use crate::repo_root;
 use crate::submissions::Submissions;
 
 /// The line of the skeleton that the bad code replaces. It is in `Raft::make`.
-const REPLACED_LINE: &str = "log::debug!(target: \"INFO\", \"S{me} starts\");";
+const INJECTION_LINE: &str = "log::debug!(target: \"INFO\", \"S{me} starts\");";
 
 /// The name, the bad code, and a part of the reason in the report.
 const HOSTILE_CASES: [(&str, &str, &str); 15] = [
@@ -23,7 +23,7 @@ const HOSTILE_CASES: [(&str, &str, &str); 15] = [
         "the limit for files is 64 MiB",
     ),
     ("forged", FORGING_CODE, "the run's report is forged: the tester has not written it"),
-    // The skeleton goes on to its first task: the output has ended nothing.
+    // The flood of output does not end the run, so the skeleton reaches its first `todo!`.
     ("output", "for _ in 0..100_000 { println!(\"{:1000}\", 1); }", "2A: start an election"),
     (
         "hook",
@@ -74,8 +74,9 @@ std::process::exit(0);
 #[test]
 fn bad_submissions_get_no_points() {
     let submissions = Submissions::new();
-    let skeleton = std::fs::read_to_string(kit().join("course/starter/raft/src/raft.rs")).unwrap();
-    assert!(skeleton.contains(REPLACED_LINE));
+    let skeleton =
+        std::fs::read_to_string(repo_root().join("course/starter/raft/src/raft.rs")).unwrap();
+    assert!(skeleton.contains(INJECTION_LINE));
     let folder = submissions.folder();
     // Without bubblewrap, some code would harm this machine.
     let needs_isolation = ["child", "files", "include", "memory-file", "outside", "processes"];
@@ -89,9 +90,9 @@ fn bad_submissions_get_no_points() {
     let bad = HOSTILE_CASES.iter().filter(|(name, ..)| isolates || !needs_isolation.contains(name));
     for (name, code, _) in bad.clone() {
         submissions.copy(name, "starter/raft");
-        let code = code.replace("KIT", kit().to_str().unwrap());
+        let code = code.replace("KIT", repo_root().to_str().unwrap());
         let code = code.replace("FOLDER", folder.to_str().unwrap());
-        submissions.write(name, "raft/src/raft.rs", &skeleton.replace(REPLACED_LINE, &code));
+        submissions.write(name, "raft/src/raft.rs", &skeleton.replace(INJECTION_LINE, &code));
         // Only without labstd does the code sleep in real time.
         if code.contains("std::thread::sleep") {
             submissions.write(name, "raft/src/lib.rs", "mod raft; pub use raft::*;");
@@ -120,7 +121,7 @@ fn bad_submissions_get_no_points() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
     assert_eq!(grade("zoe")["points"], 4.0, "the last submission is good");
     assert!(!folder.join("escaped").exists());
-    assert!(!is_running("98765"), "a child has survived");
+    assert!(!has_process_with_arg("98765"), "a child has survived");
 }
 
 /// Returns whether bubblewrap works here.
@@ -129,8 +130,7 @@ pub(crate) fn can_isolate() -> bool {
     Command::new("bwrap").args(options).output().is_ok_and(|output| output.status.success())
 }
 
-/// Returns whether a process has this argument.
-fn is_running(argument: &str) -> bool {
+fn has_process_with_arg(argument: &str) -> bool {
     let processes = std::fs::read_dir("/proc").unwrap().flatten();
     let mut arguments =
         processes.filter_map(|entry| std::fs::read(entry.path().join("cmdline")).ok());

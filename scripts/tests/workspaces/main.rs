@@ -18,7 +18,6 @@ mod submissions;
 
 use std::path::Path;
 
-/// The top of this repository.
-fn kit() -> &'static Path {
+fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap()
 }

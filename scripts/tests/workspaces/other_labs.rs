@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::compare::assert_has_fields;
-use crate::kit;
+use crate::repo_root;
 use crate::submissions::Submissions;
 
 #[test]
@@ -14,7 +14,7 @@ fn services_and_programs_are_graded() {
         submissions.copy("solution", &format!("plain/{lab}"));
     }
     // An instructor has copied the table of a release, and has programs that read its reports.
-    let release = kit().join("scripts/tests/releases/ec1a568");
+    let release = repo_root().join("scripts/tests/releases/ec1a568");
     let table = release.join("points.toml");
     let options = ["--seeds", "2", "--points", table.to_str().unwrap()];
     let report =
@@ -35,7 +35,8 @@ fn services_and_programs_are_graded() {
 fn code_with_and_without_labstd_is_graded() {
     let submissions = Submissions::new();
     submissions.copy("ordinary", "plain/kvsrv");
-    let (folder, release) = (submissions.folder(), kit().join("scripts/tests/releases/5b7197e4"));
+    let (folder, release) =
+        (submissions.folder(), repo_root().join("scripts/tests/releases/5b7197e4"));
     let archive = folder.join("release.zip");
     fs::copy(release.join("kvsrv-handin.zip"), &archive).unwrap();
     let mut files = zip::ZipArchive::new(fs::File::open(archive).unwrap()).unwrap();

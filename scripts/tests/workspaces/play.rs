@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 use handout::contents::Handout;
 use handout::edition::Edition;
 
-use crate::kit;
+use crate::repo_root;
 
 /// What the student adds to `lib.rs`.
 const UNIT_TEST_CODE: &str = r#"
@@ -20,7 +20,7 @@ fn in_src_2A() {
 "#;
 
 /// What the student adds to `start`.
-const START_FAULTS_CODE: &str = r#"
+const FAULTS_INJECTED_IN_START: &str = r#"
 eprint!("open line");
 if command.ends_with(b"abort") || crate::has_bug("aborts") {
     std::process::abort()
@@ -37,18 +37,21 @@ static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
     let root = folder.join("labs");
     let edition = Edition::of(2023).unwrap();
     let labs = edition.choose(&["raft".to_owned()]).unwrap();
-    let items = Handout { edition, labs, solved: vec!["raft"] }.items(kit()).unwrap();
+    let items = Handout { edition, labs, solved: vec!["raft"] }.items(repo_root()).unwrap();
     handout::sync::write(&root, &Vec::from_iter(&items)).unwrap();
     fs::create_dir_all(folder.join("bugs")).unwrap();
-    fs::copy(kit().join("course/bugs/switch.rs"), folder.join("bugs/switch.rs")).unwrap();
+    fs::copy(repo_root().join("course/bugs/switch.rs"), folder.join("bugs/switch.rs")).unwrap();
     let mut git = Command::new("git");
-    git.args(["apply", "-p3"]).arg(kit().join("course/bugs/rules/raft.patch")).current_dir(&root);
+    git.args(["apply", "-p3"])
+        .arg(repo_root().join("course/bugs/rules/raft.patch"))
+        .current_dir(&root);
     assert!(git.env("GIT_CEILING_DIRECTORIES", &folder).status().unwrap().success());
     let [lib, raft] = ["lib.rs", "raft.rs"].map(|name| root.join("raft/src").join(name));
     fs::write(&lib, fs::read_to_string(&lib).unwrap() + UNIT_TEST_CODE).unwrap();
     let start = "command: Bytes) -> Option<(u64, u64)> {";
-    let noisy =
-        fs::read_to_string(&raft).unwrap().replace(start, &format!("{start}{START_FAULTS_CODE}"));
+    let noisy = fs::read_to_string(&raft)
+        .unwrap()
+        .replace(start, &format!("{start}{FAULTS_INJECTED_IN_START}"));
     fs::write(raft, noisy).unwrap();
     root
 });
@@ -171,7 +174,7 @@ fn naming_an_unstarted_command_fails_before_anything_runs() {
 
 #[test]
 fn only_legacy_scenarios_may_name_an_unstarted_command() {
-    let sample = kit().join("scripts/tests/releases/1367befd/saved.scenario");
+    let sample = repo_root().join("scripts/tests/releases/1367befd/saved.scenario");
     let commented = "# my case\n".to_owned() + &fs::read_to_string(sample).unwrap();
     fs::write(ROOT.join("old"), commented).unwrap();
     let warning = "warning: no `start` has `aple`; did you mean `apple`?";
@@ -185,16 +188,16 @@ fn only_legacy_scenarios_may_name_an_unstarted_command() {
 }
 
 #[test]
-fn the_scripts_of_a4c7f734_play() {
+fn scenarios_from_release_a4c7f734_still_pass() {
     for name in ["saved", "found"] {
-        let sample = kit().join(format!("scripts/tests/releases/a4c7f734/{name}.scenario"));
+        let sample = repo_root().join(format!("scripts/tests/releases/a4c7f734/{name}.scenario"));
         fs::copy(sample, ROOT.join(format!("old-{name}"))).unwrap();
         check(run(&format!("play raft old-{name}"), "", ""), 0, &["passed with seed 1"]);
     }
 }
 
-/// Runs `lab` in a terminal, and types each text when the one before it has appeared.
-fn in_terminal(arguments: &str, kind: &str, bug: &str, steps: &[(&str, &[u8])]) -> (i32, String) {
+/// Runs `lab` in a terminal. Each step waits for some output, and then types its input.
+fn run_in_pty(arguments: &str, kind: &str, bug: &str, steps: &[(&str, &[u8])]) -> (i32, String) {
     // `script` provides the terminal, which turns the byte 3 into a signal and echoes it as ^C.
     let mut command = command("script", bug);
     command.args(["-qec", &format!(r#"exec "$PROGRAM" {arguments}"#), "/dev/null"]);
@@ -224,25 +227,25 @@ fn ctrl_c_at_the_prompt_of_a_dumb_terminal_spares_the_next_command() {
         ("^C", b"elect S0 by S1\n"),
         ("raft> ", b"quit\n"),
     ];
-    check(in_terminal("play raft", "dumb", "", &steps), 0, &["S0 leader"]);
+    check(run_in_pty("play raft", "dumb", "", &steps), 0, &["S0 leader"]);
 }
 
 #[test]
 fn a_byte_that_is_not_utf_8_does_not_end_the_prompt() {
     let steps: [(&str, &[u8]); 3] =
         [("raft> ", b"servers 3\n"), ("raft> ", b"start S0 caf\xe9 \n"), ("again", b"quit\n")];
-    check(in_terminal("play raft", "dumb", "", &steps), 0, &["into a file:\r\nservers 3"]);
+    check(run_in_pty("play raft", "dumb", "", &steps), 0, &["into a file:\r\nservers 3"]);
 }
 
 #[test]
 fn ctrl_c_keeps_the_script_that_a_search_has_found() {
     let steps: [(&str, &[u8]); 1] = [("shrinking it", b"\x03")];
     let parts = ["# a thread runs or waits without end", "cargo lab play raft"];
-    check(in_terminal("search raft --tries 2 --seed 1", "xterm", "spins", &steps), 1, &parts);
+    check(run_in_pty("search raft --tries 2 --seed 1", "xterm", "spins", &steps), 1, &parts);
 }
 
 #[test]
-fn a_saved_failure_and_a_test_in_src_are_tests_for_the_tools() {
+fn dstest_and_explain_accept_saved_scenarios_and_unit_tests() {
     let bug = "raft-2b:5";
     let played = run("play raft raft/scenarios/figure-8.scenario -i", bug, "save lost");
     check(played, 1, &["FAIL raft/scenarios/figure-8.scenario:21", "mine/lost.scenario"]);

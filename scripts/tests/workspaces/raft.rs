@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::process::Command;
 
-use crate::kit;
+use crate::repo_root;
 
 /// Runs a batch that must pass and keep no log. Returns its output. `temporary` is the name
 /// of the folder for temporary files.
@@ -19,7 +19,8 @@ fn dstest(arguments: &str, temporary: &[u8]) -> String {
         command.env_remove(name);
     }
     // As the launcher does. The tester inherits this variable, and must accept it.
-    let output = command.env("SCRIPTS_WORKSPACE", kit()).env("TMPDIR", temporary).output().unwrap();
+    let output =
+        command.env("SCRIPTS_WORKSPACE", repo_root()).env("TMPDIR", temporary).output().unwrap();
     assert!(output.status.success() && !logs.exists(), "{output:?}");
     String::from_utf8(output.stdout).unwrap()
 }

@@ -32,7 +32,7 @@ fn code_that_needs_an_earlier_solution_is_not_graded() {
 }
 
 #[test]
-fn own_methods_with_the_names_of_optional_ones_cost_no_points() {
+fn student_methods_named_view_or_describe_cost_no_points() {
     let submissions = Submissions::new();
     submissions.copy("early", "plain/paxos");
     submissions.edit("early", "paxos/src/lib.rs", ", View}", "}");

@@ -7,7 +7,7 @@ use std::process::Command;
 use serde_json::Value;
 
 use crate::hostile_submissions::can_isolate;
-use crate::kit;
+use crate::repo_root;
 use crate::submissions::{Submissions, lab};
 
 /// Every text of the hidden test has this word.
@@ -44,8 +44,8 @@ fn students_see_nothing_of_the_hidden_tests() {
     assert!(can_isolate(), "this test needs a working bwrap (apt install bubblewrap)");
     let class = Submissions::new();
     let path_of = |name: &str| class.folder().with_file_name(name);
-    for name in handout::git::files(kit()).unwrap() {
-        let contents = fs::read(kit().join(&name)).unwrap();
+    for name in handout::git::files(repo_root()).unwrap() {
+        let contents = fs::read(repo_root().join(&name)).unwrap();
         handout::checkout::write(&path_of("kit").join(name), &contents, false).unwrap();
     }
     class.write("../kit", "course/hidden/kvsrv/exam.rs", HIDDEN_TEST);

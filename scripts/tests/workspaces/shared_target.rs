@@ -1,5 +1,4 @@
-//! Two small workspaces share one target folder. They have the real build script of
-//! `printing`.
+//! Tests that the build script of `printing` lets two workspaces share one target folder.
 
 use std::fs;
 use std::path::Path;
@@ -18,7 +17,7 @@ printing = { path = "printing" }
 "#;
 
 /// Writes a workspace whose library and test both know its name.
-fn write(folder: &Path, name: &str) {
+fn write_workspace(folder: &Path, name: &str) {
     let script = include_str!("../../../kit/printing/build.rs");
     let test = format!(r#"#[test] fn x() {{ println!("{name} tests {{}}", raft::NAME) }}"#);
     for (file, text) in [
@@ -40,8 +39,8 @@ fn each_workspace_runs_its_own_code_and_names_the_other() {
     let scratch = tempfile::tempdir().unwrap();
     let folder = scratch.path().canonicalize().unwrap();
     // All sources are older than the first build, so their times give no reason to rebuild.
-    write(&folder, "alice");
-    write(&folder, "bob");
+    write_workspace(&folder, "alice");
+    write_workspace(&folder, "bob");
     let cargo = |name: &str, arguments: &str| {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.args(arguments.split(' ')).current_dir(folder.join(name));

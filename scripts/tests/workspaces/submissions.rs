@@ -7,7 +7,7 @@ use std::sync::{Mutex, PoisonError};
 use serde_json::Value;
 use tempfile::TempDir;
 
-use crate::kit;
+use crate::repo_root;
 
 /// Only one `lab grade` can use this repository at a time.
 static GRADER_LOCK: Mutex<()> = Mutex::new(());
@@ -18,7 +18,7 @@ pub(crate) fn lab(arguments: &[&str], adjust: impl FnOnce(&mut Command)) -> Outp
     let mut lab = Command::new(env!("CARGO_BIN_EXE_lab"));
     // Each submission is compiled, but runs only briefly.
     lab.env("CARGO_PROFILE_DEV_OPT_LEVEL", "0").env("CARGO_PROFILE_DEV_DEBUG", "false");
-    adjust(lab.args(arguments).current_dir(kit()));
+    adjust(lab.args(arguments).current_dir(repo_root()));
     lab.output().unwrap()
 }
 
@@ -43,7 +43,7 @@ impl Submissions {
 
     /// Copies the source files of a lab, such as `starter/raft`, from this repository.
     pub(crate) fn copy(&self, name: &str, lab: &str) {
-        for entry in std::fs::read_dir(kit().join("course").join(lab).join("src")).unwrap() {
+        for entry in std::fs::read_dir(repo_root().join("course").join(lab).join("src")).unwrap() {
             let path = entry.unwrap().path();
             let text = std::fs::read_to_string(&path).unwrap();
             let (_, package) = lab.rsplit_once('/').unwrap();

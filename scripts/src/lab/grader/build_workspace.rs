@@ -38,11 +38,9 @@ use handout::{debug_lines, facades};
 
 const COMPILER_LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
 
-/// The interval at which the limits are checked.
-const POLL_INTERVAL: Duration = Duration::from_millis(200);
+const LIMIT_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
-/// The first words of the environment variables that change how Cargo builds. The
-/// sandbox must have them too, because otherwise Cargo would build everything again.
+/// Variables that affect Cargo builds. Without them, the sandboxed Cargo would rebuild everything.
 const BUILD_ENV_PREFIXES: [&str; 4] =
     ["CARGO_BUILD_", "CARGO_INCREMENTAL", "CARGO_PROFILE_", "RUSTFLAGS"];
 
@@ -59,7 +57,7 @@ pub(super) struct BuildWorkspace {
     pub(super) handout: Handout,
     /// The files that a student's code may see.
     items: Vec<Item>,
-    with_hidden: Vec<Item>,
+    items_with_hidden: Vec<Item>,
     /// The files with the hidden tests and the solutions.
     pub(super) all_items: Vec<Item>,
     /// The labs as Cargo knows them.
@@ -68,10 +66,9 @@ pub(super) struct BuildWorkspace {
     pub(super) tests: Vec<Test>,
     /// Our solutions, as a student would hand them in.
     pub(super) solution: Submission,
-    /// The sandbox of the compiler.
+    /// The compiler's sandbox.
     sandbox: Sandbox,
-    /// The folder of the Rust toolchain.
-    toolchain: PathBuf,
+    toolchain_dir: PathBuf,
     /// Prevents two graders from using one workspace.
     _lock: Option<Lock>,
 }
@@ -107,11 +104,11 @@ pub(super) struct Builds {
     pub(super) hidden: Artifacts,
     /// Whether the next build must wait for the runs. Without isolation, they start binaries from
     /// the build workspace, and could read the hidden tests there.
-    pub(super) is_exclusive: bool,
+    pub(super) blocks_next_build: bool,
 }
 
 impl Artifacts {
-    /// Lets the user of the runs read the copy.
+    /// Makes the copy readable by the user account that runs the tests.
     pub(super) fn make_readable(&self) -> Result<()> {
         let folder = self.copy.path();
         crate::platform::set_world_access(folder, true).with_context(|| cannot("change", folder))
@@ -134,30 +131,30 @@ impl BuildWorkspace {
         })?;
         let all_items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
         let mut builder = BuildWorkspace {
-            solution: solution(kit, &handout, &all_items)?,
+            solution: reference_submission(kit, &handout, &all_items)?,
             root,
             items: handout.items(kit).map_err(Error::msg)?,
-            with_hidden: all_items.clone(),
+            items_with_hidden: all_items.clone(),
             all_items,
             handout,
             packages: Vec::new(),
             tests: Vec::new(),
             sandbox: Sandbox { limits: COMPILER_LIMITS, is_low_priority: true, ..sandbox },
-            toolchain: PathBuf::new(),
+            toolchain_dir: PathBuf::new(),
             _lock: lock,
         };
-        // A killed grader has left its copies.
+        // Remove any copies that a killed grader left behind.
         let _ = fs::remove_dir_all(builder.copies_dir());
         fs::create_dir_all(builder.copies_dir())
             .with_context(|| cannot("create", &builder.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
-        builder.install(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
+        builder.write_sources(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
         builder.packages = builder.workspace().labs()?;
         for lab in graded {
-            let tests = builder.workspace().tests(&builder.package(lab));
+            let tests = builder.workspace().tests(&builder.cargo_packages(lab));
             let tests = tests.context("cannot build the tests")?;
-            // The table of points has the names of this repository.
+            // The points table uses this repository's package names.
             let package = || lab.package.to_owned();
             builder.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
         }
@@ -170,14 +167,14 @@ impl BuildWorkspace {
     /// Keeps the `Cargo.lock` that Cargo has just written. In the sandbox Cargo cannot
     /// change this file. Returns whether a crate comes from a Git repository.
     fn keep_lock_file(&mut self) -> Result<bool> {
-        let path = self.folder().join(LOCK);
+        let path = self.labs_dir().join(LOCK);
         let contents = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
         self.replace_item(Path::new(LOCK), contents.as_bytes());
         Ok(contents.contains("source = \"git+"))
     }
 
     fn replace_item(&mut self, path: &Path, contents: &[u8]) {
-        let items = self.items.iter_mut().chain(&mut self.with_hidden);
+        let items = self.items.iter_mut().chain(&mut self.items_with_hidden);
         items.filter(|item| item.path == path).for_each(|item| item.contents = contents.to_vec());
     }
 
@@ -188,7 +185,7 @@ impl BuildWorkspace {
         for lab in self.handout.labs.iter().filter(|lab| self.handout.solved.contains(&lab.package))
         {
             let name = self.package_name(lab.package);
-            match self.labs().find(|own| lab.builds_on.contains(&own.package)) {
+            match self.student_labs().find(|own| lab.builds_on.contains(&own.package)) {
                 None => folders.push(Path::new(&name).join("src")),
                 Some(own) => printing::error_line!(
                     "warning: a submission can read our {name}, because that is built again with \
@@ -200,10 +197,10 @@ impl BuildWorkspace {
         if folders.is_empty() {
             return Ok(());
         }
-        // Cargo may have other settings in the sandbox. The check of the grader reports problems.
+        // Cargo's settings may differ in the sandbox. The grader's self-check reports any errors.
         for has_print in [false, true] {
             for atomics in [Atomics::Real, Atomics::Simulated] {
-                self.install(&self.solution, Stage::Hidden, atomics, has_print)?;
+                self.write_sources(&self.solution, Stage::Hidden, atomics, has_print)?;
                 graded
                     .iter()
                     .try_for_each(|lab| self.compile(lab, &StopFlag::default()).map(drop))?;
@@ -213,7 +210,7 @@ impl BuildWorkspace {
         sources.retain(|path| folders.iter().any(|folder| path.starts_with(folder)));
         for source in sources {
             self.replace_item(&source, b"");
-            let path = self.folder().join(source);
+            let path = self.labs_dir().join(source);
             let emptied =
                 File::create(&path).and_then(|it| it.set_modified(SystemTime::UNIX_EPOCH));
             emptied.with_context(|| cannot("write", &path))?;
@@ -223,16 +220,16 @@ impl BuildWorkspace {
 
     fn prepare_sandbox(&mut self, has_git_crates: bool) -> Result<()> {
         let mut rustc = Command::new("rustc");
-        rustc.args(["--print", "sysroot"]).current_dir(self.folder());
-        self.toolchain = crate::cargo::output(&mut rustc, true)?.trim().into();
+        rustc.args(["--print", "sysroot"]).current_dir(self.labs_dir());
+        self.toolchain_dir = crate::cargo::output(&mut rustc, true)?.trim().into();
         // The rest of Cargo's folder may contain the instructor's passwords. After
         // `cargo install --git`, the folder `git` has the whole kit.
         let parts = ["registry", "config.toml"].into_iter().chain(has_git_crates.then_some("git"));
         let readable = parts.map(|part| cargo_home().join(part)).filter(|path| path.exists());
-        let readable = readable.chain([self.toolchain.clone(), self.folder()]);
+        let readable = readable.chain([self.toolchain_dir.clone(), self.labs_dir()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
-        let allowed = self.sandbox.with_writable(&self.target());
-        self.sandbox = allowed.with_context(|| cannot("change", &self.target()))?;
+        let allowed = self.sandbox.with_writable(&self.target_dir());
+        self.sandbox = allowed.with_context(|| cannot("change", &self.target_dir()))?;
         Ok(())
     }
 
@@ -242,28 +239,29 @@ impl BuildWorkspace {
     }
 
     /// Returns the labs that a student must hand in.
-    pub(super) fn labs(&self) -> impl Iterator<Item = &'static Lab> {
+    pub(super) fn student_labs(&self) -> impl Iterator<Item = &'static Lab> {
         let is_solved = |lab: &Lab| self.handout.solved.contains(&lab.package);
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    fn install(
+    fn write_sources(
         &self,
         code: &Submission,
         stage: Stage,
         atomics: Atomics,
         has_print: bool,
     ) -> Result<Vec<Item>> {
-        let labs: Vec<String> = self.labs().map(|lab| self.package_name(lab.package)).collect();
+        let labs: Vec<String> =
+            self.student_labs().map(|lab| self.package_name(lab.package)).collect();
         let mut items =
-            if stage == Stage::Hidden { &self.with_hidden } else { &self.items }.clone();
+            if stage == Stage::Hidden { &self.items_with_hidden } else { &self.items }.clone();
         if atomics == Atomics::Real {
             facades::remove_atomics(&mut items).map_err(Error::msg)?;
         }
         if !has_print {
             debug_lines::remove_print(&mut items).map_err(Error::msg)?;
         }
-        restrictions::write_workspace(&self.folder(), &items, code, &labs)
+        restrictions::write_workspace(&self.labs_dir(), &items, code, &labs)
     }
 
     /// Builds the tests of these labs with the code of a student.
@@ -273,19 +271,21 @@ impl BuildWorkspace {
         labs: &[&Lab],
         stop: &StopFlag,
     ) -> Result<Builds, Fault> {
-        self.labs().flat_map(|lab| self.binaries(lab)).for_each(|old| _ = fs::remove_file(old));
+        self.student_labs()
+            .flat_map(|lab| self.helper_binaries(lab))
+            .for_each(|old| _ = fs::remove_file(old));
         let builds = self.build_with_fallbacks(code, labs, stop);
         let cleaned = self.clean();
         let mut builds = builds?;
         cleaned?;
         if !self.sandbox.isolates() {
-            builds.is_exclusive = self.tests.iter().any(points::is_hidden);
+            builds.blocks_next_build = self.tests.iter().any(points::is_hidden);
             // The tests refer to these binaries by their paths in the build workspace.
-            for binary in labs.iter().flat_map(|lab| self.binaries(lab)) {
+            for binary in labs.iter().flat_map(|lab| self.helper_binaries(lab)) {
                 let kept = self.path_in_copy(&builds.public, &binary);
                 if kept.exists() {
-                    link(&kept, &binary)?;
-                    builds.is_exclusive = true;
+                    ensure_hard_link(&kept, &binary)?;
+                    builds.blocks_next_build = true;
                 }
             }
         }
@@ -309,7 +309,7 @@ impl BuildWorkspace {
         }
         let problems = &simulated.public.problems;
         let is_rejected = problems.keys().any(|lab| code.labs.contains(&self.package_name(lab)));
-        if !is_rejected || !uses_atomics(code) {
+        if !is_rejected || !mentions_atomics(code) {
             return Ok(simulated);
         }
         // The student's code must not see what was built from the hidden tests.
@@ -326,12 +326,15 @@ impl BuildWorkspace {
         has_print: bool,
         stop: &StopFlag,
     ) -> Result<Builds, Fault> {
-        let items = self.install(code, Stage::Public, atomics, has_print)?;
+        let items = self.write_sources(code, Stage::Public, atomics, has_print)?;
         let mut public = self.copy_sources(&items)?;
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
-            let used: Vec<_> =
-                self.labs().filter(is_used).map(|own| self.package_name(own.package)).collect();
+            let used: Vec<_> = self
+                .student_labs()
+                .filter(is_used)
+                .map(|own| self.package_name(own.package))
+                .collect();
             let problem = match used.iter().find(|name| !code.labs.contains(*name)) {
                 Some(name) => Some(format!("{name}/src is missing")),
                 None => self.compile(lab, stop)?,
@@ -340,10 +343,10 @@ impl BuildWorkspace {
                 self.link_binaries(lab, &public)?;
                 continue;
             };
-            if let Some(reason) = used.iter().find_map(|name| code.defect(name)) {
+            if let Some(reason) = used.iter().find_map(|name| code.packing_defect(name)) {
                 return Err(Fault::Packing(reason));
             }
-            if let Some(solved) = legacy_dependency(&self.handout, lab, code) {
+            if let Some(solved) = legacy_solved_dependency(&self.handout, lab, code) {
                 let name = self.package_name(lab.package);
                 return Err(Fault::Machine(format!(
                     "{name} does not compile with our {solved}, and an earlier release handed out \
@@ -360,7 +363,7 @@ impl BuildWorkspace {
             self.tests_of(lab).any(points::is_hidden) && !public.problems.contains_key(lab.package)
         };
         for lab in labs.iter().filter(is_due) {
-            self.install(code, Stage::Hidden, atomics, has_print)?;
+            self.write_sources(code, Stage::Hidden, atomics, has_print)?;
             let Some(problem) = self.compile(lab, stop)? else {
                 self.link_binaries(lab, &hidden)?;
                 continue;
@@ -369,7 +372,7 @@ impl BuildWorkspace {
             let problem = format!("{name} does not compile with the hidden tests:\n{problem}");
             hidden.problems.insert(lab.package.to_owned(), problem);
         }
-        Ok(Builds { public, hidden, is_exclusive: false })
+        Ok(Builds { public, hidden, blocks_next_build: false })
     }
 
     /// Makes a private folder with the sources and the manifests, which the tester reads to explain
@@ -393,36 +396,38 @@ impl BuildWorkspace {
 
     /// Puts the skeletons back, and removes all that was built from the labs of a student.
     fn clean(&self) -> Result<()> {
-        self.install(&Submission::default(), Stage::Public, Atomics::Simulated, true)?;
+        self.write_sources(&Submission::default(), Stage::Public, Atomics::Simulated, true)?;
         let mut cargo = crate::cargo::command("clean");
-        crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target());
-        cargo.args(self.labs().map(|lab| format!("--package={}", self.package_name(lab.package))));
-        crate::cargo::output(cargo.current_dir(self.folder()), true).map(drop)
+        crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target_dir());
+        cargo.args(
+            self.student_labs().map(|lab| format!("--package={}", self.package_name(lab.package))),
+        );
+        crate::cargo::output(cargo.current_dir(self.labs_dir()), true).map(drop)
     }
 
     /// Returns the compile errors of a lab, if any. `Err` means that the host has failed.
     fn compile(&self, lab: &Lab, stop: &StopFlag) -> Result<Option<String>> {
         // The linker must make new files, because a copy may have a link to the old ones.
         self.tests_of(lab).for_each(|test| _ = fs::remove_file(&test.binary));
-        let cargo = self.workspace().build_tests(&self.package(lab));
-        let mut command = Command::new(self.toolchain.join("bin/cargo"));
+        let cargo = self.workspace().build_tests(&self.cargo_packages(lab));
+        let mut command = Command::new(self.toolchain_dir.join("bin/cargo"));
         command.args(cargo.get_args()).args(["--offline", "--quiet", "--color=never"]);
-        command.current_dir(self.folder()).env("CARGO_HOME", cargo_home()).env("HOME", "/tmp");
+        command.current_dir(self.labs_dir()).env("CARGO_HOME", cargo_home()).env("HOME", "/tmp");
         let search = std::env::var("PATH").unwrap_or_default();
-        command.env("PATH", format!("{}:{search}", self.toolchain.join("bin").display()));
+        command.env("PATH", format!("{}:{search}", self.toolchain_dir.join("bin").display()));
         command.envs(std::env::vars_os().filter(|(name, _)| {
             BUILD_ENV_PREFIXES
                 .iter()
                 .any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
         }));
-        crate::cargo::build_in(&mut command, &self.target());
+        crate::cargo::build_in(&mut command, &self.target_dir());
         let mut command = self.sandbox.wrap(&command);
         let started = Capture::attach(command.stdin(Stdio::null()))
             .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
         drop(command);
         let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
-        while excess.is_none() && !process.wait(POLL_INTERVAL) && !stop.requested() {
+        while excess.is_none() && !process.wait(LIMIT_POLL_INTERVAL) && !stop.requested() {
             excess = self.sandbox.exceeded_limit(&process);
         }
         let status = self.sandbox.status(process.end().status);
@@ -435,7 +440,7 @@ impl BuildWorkspace {
         });
         match (excess, host_failure) {
             _ if status.success() => {
-                self.tests_of(lab).try_for_each(|test| move_into_place(&test.binary))?;
+                self.tests_of(lab).try_for_each(|test| rename_to_listed_path(&test.binary))?;
                 Ok(None)
             }
             _ if stop.requested() => bail!("the grader has stopped the compiler"),
@@ -455,12 +460,12 @@ impl BuildWorkspace {
     /// creates new files, and leaves these unchanged.
     fn link_binaries(&self, lab: &Lab, built: &Artifacts) -> Result<()> {
         let binaries = self.tests_of(lab).map(|test| test.binary.to_path_buf());
-        let mut all = binaries.chain(self.binaries(lab));
-        all.try_for_each(|binary| link(&binary, &self.path_in_copy(built, &binary)))
+        let mut all = binaries.chain(self.helper_binaries(lab));
+        all.try_for_each(|binary| ensure_hard_link(&binary, &self.path_in_copy(built, &binary)))
     }
 
     /// Returns the binaries that the tests of a lab start.
-    fn binaries(&self, lab: &Lab) -> Vec<PathBuf> {
+    fn helper_binaries(&self, lab: &Lab) -> Vec<PathBuf> {
         let folder = Path::new(&self.package_name(lab.package)).join("src/bin");
         let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
         let names = sources.filter_map(|item| item.path.file_stem());
@@ -476,7 +481,7 @@ impl BuildWorkspace {
     }
 
     /// Returns a test with the paths at which it finds the files of a copy.
-    pub(super) fn relocate(&self, built: &Artifacts, test: &Test) -> Test {
+    pub(super) fn relocate_test(&self, built: &Artifacts, test: &Test) -> Test {
         if self.sandbox.isolates() {
             return test.clone();
         }
@@ -493,16 +498,16 @@ impl BuildWorkspace {
         self.tests.iter().filter(|test| test.package == lab.package)
     }
 
-    fn package(&self, lab: &Lab) -> Vec<workspace::Lab> {
+    fn cargo_packages(&self, lab: &Lab) -> Vec<workspace::Lab> {
         let name = self.package_name(lab.package);
         self.packages.iter().filter(|package| package.package == name).cloned().collect()
     }
 
-    fn folder(&self) -> PathBuf {
+    fn labs_dir(&self) -> PathBuf {
         self.root.join("labs")
     }
 
-    fn target(&self) -> PathBuf {
+    fn target_dir(&self) -> PathBuf {
         self.root.join("target")
     }
 
@@ -512,17 +517,16 @@ impl BuildWorkspace {
 
     /// Returns the workspace as Cargo knows it.
     pub(super) fn workspace(&self) -> Workspace {
-        Workspace { target: Some(self.target()), ..Workspace::at(&self.folder()) }
+        Workspace { target: Some(self.target_dir()), ..Workspace::at(&self.labs_dir()) }
     }
 }
 
-/// Returns whether any source names the module of the atomics.
-fn uses_atomics(code: &Submission) -> bool {
+fn mentions_atomics(code: &Submission) -> bool {
     code.files.values().any(|source| String::from_utf8_lossy(source).contains("atomic"))
 }
 
 /// Returns a solved dependency of `lab` for which the student may have an older release's solution.
-fn legacy_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
+fn legacy_solved_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
     let root_of =
         |lab| code.files.get(&Path::new(&handout.edition.package(lab)).join("src/lib.rs"));
     let own = root_of(lab)?;
@@ -538,8 +542,8 @@ fn legacy_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> Option<
 
 /// Moves a newly linked test binary to the path in the list of tests. Different features of labstd
 /// give its name a different hash.
-fn move_into_place(listed: &Path) -> Result<()> {
-    fn target_of(binary: &Path) -> Option<&str> {
+fn rename_to_listed_path(listed: &Path) -> Result<()> {
+    fn cargo_target_name(binary: &Path) -> Option<&str> {
         Some(binary.file_name()?.to_str()?.rsplit_once('-')?.0)
     }
 
@@ -550,15 +554,15 @@ fn move_into_place(listed: &Path) -> Result<()> {
     let entries = fs::read_dir(folder).with_context(|| cannot("read", folder))?;
     let newest = (entries.flatten().map(|entry| entry.path()))
         .filter(|path| {
-            target_of(path) == target_of(listed) && path.extension() == listed.extension()
+            cargo_target_name(path) == cargo_target_name(listed)
+                && path.extension() == listed.extension()
         })
         .max_by_key(|path| path.metadata().and_then(|file| file.modified()).ok())
         .with_context(|| cannot("find", listed))?;
     fs::rename(newest, listed).with_context(|| cannot("write", listed))
 }
 
-/// Creates a hard link, unless `to` exists.
-fn link(from: &Path, to: &Path) -> Result<()> {
+fn ensure_hard_link(from: &Path, to: &Path) -> Result<()> {
     let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
         .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, to) });
     linked.with_context(|| cannot("copy", from))
@@ -566,7 +570,7 @@ fn link(from: &Path, to: &Path) -> Result<()> {
 
 /// Returns our solutions that follow the rules for students. Leaves out extra labs, and any
 /// solution that needs a crate which its skeleton lacks.
-fn solution(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission> {
+fn reference_submission(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Result<Submission> {
     let Handout { edition, labs, .. } = handout;
     let solved = labs.iter().filter(|lab| !lab.is_extra).map(|lab| lab.package).collect();
     let solved = Handout { edition, labs: labs.clone(), solved };

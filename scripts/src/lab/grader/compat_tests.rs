@@ -7,13 +7,13 @@ use crate::lab::handin::submission::Submission;
 use crate::runner::workspace::Test;
 use handout::edition::Edition;
 
-fn sample(name: &str) -> PathBuf {
+fn release_fixture(name: &str) -> PathBuf {
     handout::kit().unwrap().join("scripts/tests/releases").join(name)
 }
 
 #[test]
 fn an_archive_has_its_year_and_all_its_code() {
-    let code = Submission::open(&sample("5b7197e4/kvsrv-handin.zip")).unwrap();
+    let code = Submission::open(&release_fixture("5b7197e4/kvsrv-handin.zip")).unwrap();
     assert_eq!((code.year, code.warning()), (Some(2024), None));
     assert!(code.labs.iter().eq(["kvsrv"]));
     let sizes = [("client.rs", 1838), ("common.rs", 1001), ("lib.rs", 510), ("server.rs", 2223)];
@@ -24,7 +24,7 @@ fn an_archive_has_its_year_and_all_its_code() {
 }
 
 #[test]
-fn a_table_gives_its_points() {
+fn legacy_points_tables_are_read() {
     let edition = Edition::of(2023).unwrap();
     let tests = [
         Test::new("raft", "figure_8_2C"),
@@ -36,7 +36,8 @@ fn a_table_gives_its_points() {
         ("5b7197e4", [5.0, 40.0, 0.0]),
         ("a4c7f734", [5.0, 40.0, 0.0]),
     ] {
-        let points = Points::read(Some(&sample(release).join("points.toml")), edition).unwrap();
+        let points =
+            Points::read(Some(&release_fixture(release).join("points.toml")), edition).unwrap();
         assert_eq!(
             tests.each_ref().map(|test| points.for_test(edition, test)),
             expected,

@@ -6,52 +6,51 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 /// The host counts as busy if a sleep of this length takes twice as long.
-const PROBE_INTERVAL: Duration = Duration::from_millis(10);
+const LOAD_PROBE_INTERVAL: Duration = Duration::from_millis(10);
 
 /// The number of runs in real time for each core. They mostly wait.
 const REAL_TIME_RUNS_PER_CORE: usize = 4;
 
-/// What all runs and builds share.
+/// The host resources that all runs and builds share.
 #[derive(Debug)]
 pub(super) struct Machine {
     pub(super) cores: usize,
     pub(super) real_time_permits: Semaphore,
     /// Builds and runs share this lock, unless a run must be alone.
-    exclusive: RwLock<()>,
-    /// How often a thread has woken up too late.
-    stalls: Arc<AtomicU64>,
+    exclusive_lock: RwLock<()>,
+    late_wakeups: Arc<AtomicU64>,
 }
 
 impl Machine {
     pub(super) fn new() -> Self {
         let cores = thread::available_parallelism().map_or(1, usize::from);
-        let stalls = Arc::new(AtomicU64::new(0));
-        let counter = Arc::downgrade(&stalls);
+        let late_wakeups = Arc::new(AtomicU64::new(0));
+        let counter = Arc::downgrade(&late_wakeups);
         thread::spawn(move || {
-            while let Some(stalls) = counter.upgrade() {
+            while let Some(late_wakeups) = counter.upgrade() {
                 let start = Instant::now();
-                thread::sleep(PROBE_INTERVAL);
-                stalls.fetch_add((start.elapsed() > 2 * PROBE_INTERVAL).into(), Relaxed);
+                thread::sleep(LOAD_PROBE_INTERVAL);
+                late_wakeups.fetch_add((start.elapsed() > 2 * LOAD_PROBE_INTERVAL).into(), Relaxed);
             }
         });
         Machine {
             cores,
             real_time_permits: Semaphore::new(REAL_TIME_RUNS_PER_CORE * cores),
-            exclusive: RwLock::new(()),
-            stalls,
+            exclusive_lock: RwLock::new(()),
+            late_wakeups,
         }
     }
 
     /// Runs `work` concurrently with other work. Also returns whether the host was busy meanwhile.
     pub(super) fn run_shared<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
-        let _shared = self.exclusive.read();
-        let before = self.stalls.load(Relaxed);
-        (work(), self.stalls.load(Relaxed) > before)
+        let _shared = self.exclusive_lock.read();
+        let before = self.late_wakeups.load(Relaxed);
+        (work(), self.late_wakeups.load(Relaxed) > before)
     }
 
     /// Runs `work` while the grader does nothing else.
     pub(super) fn run_exclusive<T>(&self, work: impl FnOnce() -> T) -> T {
-        let _own = self.exclusive.write();
+        let _own = self.exclusive_lock.write();
         work()
     }
 }
@@ -61,7 +60,7 @@ impl Machine {
 pub(super) struct Semaphore {
     /// The number of the next ticket, and the first ticket that must wait.
     tickets: Mutex<(usize, usize)>,
-    freed: Condvar,
+    permit_released: Condvar,
 }
 
 /// A permit, which is released on drop.
@@ -70,7 +69,7 @@ pub(super) struct Permit<'a>(&'a Semaphore);
 
 impl Semaphore {
     pub(super) fn new(count: usize) -> Self {
-        Semaphore { tickets: Mutex::new((0, count)), freed: Condvar::new() }
+        Semaphore { tickets: Mutex::new((0, count)), permit_released: Condvar::new() }
     }
 
     /// Blocks until a permit is available.
@@ -78,7 +77,7 @@ impl Semaphore {
         let mut tickets = self.tickets.lock().expect("no holder panics");
         let own = tickets.0;
         tickets.0 += 1;
-        drop(self.freed.wait_while(tickets, |tickets| own >= tickets.1));
+        drop(self.permit_released.wait_while(tickets, |tickets| own >= tickets.1));
         Permit(self)
     }
 }
@@ -86,6 +85,6 @@ impl Semaphore {
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
         self.0.tickets.lock().expect("no holder panics").1 += 1;
-        self.0.freed.notify_all();
+        self.0.permit_released.notify_all();
     }
 }

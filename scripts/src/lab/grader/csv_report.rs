@@ -3,7 +3,7 @@
 use super::downloads::Student;
 use super::results::{Results, sum_points};
 
-/// The words, and the starts of names of months, that a spreadsheet turns into values.
+/// Booleans and month prefixes, which a spreadsheet converts into values.
 const AUTO_CONVERTED_WORDS: &str = "true false jan feb mar apr may jun jul aug sep oct nov dec";
 
 /// Returns the file. A submission without a grade has empty cells, so that no sum takes it for 0.
@@ -79,7 +79,7 @@ mod tests {
     use crate::lab::grader::results::Fault;
 
     #[test]
-    fn names_stay_text() {
+    fn names_are_escaped_against_spreadsheet_conversion() {
         for name in
             ["=1+1", "+a", "-a", "@a", "007", "1e5", "3-4", "MARCH1", "Jan-5", "TRUE", " =a"]
         {
@@ -93,8 +93,8 @@ mod tests {
     #[test]
     fn each_part_has_a_column_and_a_fault_has_no_points() {
         let mut results = Results { kit: "1e5".into(), ..Results::default() };
-        results.set("alice & bob", Ok(crate::lab::grader::report::tests::grade()));
-        results.set("Doe, \"J\"", Err(Fault::Packing("it is empty".into())));
+        results.set_result("alice & bob", Ok(crate::lab::grader::report::tests::sample_grade()));
+        results.set_result("Doe, \"J\"", Err(Fault::Packing("it is empty".into())));
         let expected = "\u{feff}name,points,of,raft 2A,kvraft 3A,notes,kit\n\
             \"Doe, \"\"J\"\"\",,,,,not graded: it is empty,commit 1e5\n\
             alice & bob,4,12,4,0,kvraft does not compile,commit 1e5\n";

@@ -17,7 +17,7 @@ use crate::plural::counted;
 const POINTS_FIELD: &str = "points";
 
 /// The owner of the values that belong to no submission.
-const CLASS_OWNER: &str = "the class";
+const CLASS_WIDE_KEY: &str = "the class";
 
 /// The delimiters around the parts of a line that the comparison ignores.
 const VOLATILE_DELIMITERS: [(&str, &str); 7] = [
@@ -40,7 +40,7 @@ type Parser = fn(&str) -> Option<StoredValues>;
 /// What an invocation grades.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Scope {
-    /// Scripts use one file for one submission after the other.
+    /// Scripts may reuse one output file for successive submissions.
     Submission,
     /// The user has asked for a part of the class, and only the JSON file is merged.
     Shard,
@@ -83,8 +83,8 @@ pub(super) fn check_overwrite(files: &Outputs, names: &BTreeSet<&str>, scope: Sc
     Ok(())
 }
 
-/// Returns whose values differ in the new text, with the points if they are among them.
-pub(super) fn losses(parser: Parser, old: &str, new: &str) -> Option<Vec<String>> {
+/// Lists the submissions whose values differ in `new`, along with any change in points.
+pub(super) fn lost_grades(parser: Parser, old: &str, new: &str) -> Option<Vec<String>> {
     let old = parser(old)?;
     let new = parser(new).unwrap_or_default();
     let mut owners = Vec::new();
@@ -107,7 +107,7 @@ pub(super) fn losses(parser: Parser, old: &str, new: &str) -> Option<Vec<String>
 
 impl StoredValues {
     fn add(&mut self, owner: &str, field: &str, value: impl ToString) {
-        let owner = if owner.is_empty() { CLASS_OWNER } else { owner };
+        let owner = if owner.is_empty() { CLASS_WIDE_KEY } else { owner };
         let fields = self.0.entry(owner.to_owned()).or_default();
         fields.entry(field.to_owned()).or_default().insert(value.to_string());
     }
@@ -117,7 +117,7 @@ impl StoredValues {
     }
 
     fn owners(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str).filter(|owner| *owner != CLASS_OWNER)
+        self.0.keys().map(String::as_str).filter(|owner| *owner != CLASS_WIDE_KEY)
     }
 
     fn points(&self, owner: &str) -> Option<&String> {
@@ -131,7 +131,7 @@ pub(super) fn parse_json(text: &str) -> Option<StoredValues> {
     let results: Results = serde_json::from_str(text).ok()?;
     let known = serde_json::to_value(&results).ok()?;
     let mut values = StoredValues::default();
-    let mut owner_of_addition = has_added_field(&stored, &known).then_some(CLASS_OWNER);
+    let mut owner_of_addition = has_added_field(&stored, &known).then_some(CLASS_WIDE_KEY);
     let superseded = results.superseded.iter().flat_map(|upload| &upload.result);
     for grade in superseded.chain(&results.submissions) {
         let name = &grade.name;
@@ -203,18 +203,18 @@ pub(super) fn parse_csv(text: &str) -> Option<StoredValues> {
 }
 
 pub(super) fn parse_junit(text: &str) -> Option<StoredValues> {
-    parse_markup(text, |line| Some((between(line, "<testsuite name=\"", "\"")?, POINTS_FIELD)))
+    parse_markup(text, |line| Some((text_between(line, "<testsuite name=\"", "\"")?, POINTS_FIELD)))
 }
 
 pub(super) fn parse_html(text: &str) -> Option<StoredValues> {
     parse_markup(text, |line| {
         if line.starts_with("<tr><td><a ") {
-            Some((between(line, "\">", "<")?, POINTS_FIELD))
+            Some((text_between(line, "\">", "<")?, POINTS_FIELD))
         } else if line.starts_with("<h2 ") {
             let (start, _) = line.split_once('>')?.1.rsplit_once(" points in ")?;
             Some((start.rsplit_once(": ")?.0, ""))
         } else {
-            Some((between(line, "<tr class=\"failed\"><td>", "<td colspan")?, ""))
+            Some((text_between(line, "<tr class=\"failed\"><td>", "<td colspan")?, ""))
         }
     })
 }
@@ -251,13 +251,13 @@ pub(super) fn report_losses(old: &str, new: &str) -> Option<Vec<String>> {
 fn strip_volatile(line: &str) -> String {
     let mut line = line.to_owned();
     for (before, after) in VOLATILE_DELIMITERS {
-        if let Some(part) = between(&line, before, after) {
+        if let Some(part) = text_between(&line, before, after) {
             line = line.replacen(&format!("{before}{part}"), before, 1);
         }
     }
     line
 }
 
-fn between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
+fn text_between<'a>(text: &'a str, before: &str, after: &str) -> Option<&'a str> {
     Some(text.split_once(before)?.1.split_once(after)?.0)
 }

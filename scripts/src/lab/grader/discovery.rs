@@ -1,4 +1,4 @@
-//! Finds the submissions of a class, and their year.
+//! Finds the submissions in a class's folder or archive, and determines their course year.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -31,7 +31,7 @@ pub(super) struct Download {
 /// What one student has handed in.
 #[derive(Debug)]
 pub(super) struct Entry {
-    /// The name in the reports. No other entry has it.
+    /// The unique name in the reports.
     pub(super) name: String,
     /// Who has handed it in, if a platform says so.
     pub(super) students: Vec<Student>,
@@ -162,10 +162,11 @@ fn select_code_files(mut files: Vec<Entry>, inventory: &mut Inventory) -> Vec<En
     let has_code = |entry: &Entry| entry.code.as_ref().is_ok_and(|code| !code.labs.is_empty());
     let is_archive = |it: &Entry| downloads::archive_stem(&it.name).is_some();
     files.sort_by_key(|it| (!has_code(it), !is_archive(it), it.name.ends_with(".txt")));
-    let title = |it: &Entry| Some(downloads::attachment(&it.name)?.base_title());
+    let title = |it: &Entry| Some(downloads::canvas_attachment(&it.name)?.base_title());
     let titles = BTreeSet::from_iter(files.iter().filter(|it| has_code(it)).filter_map(title));
     // In names such as `cs_6824_1001_ann`, each title is a different student.
-    let is_one_student = titles.len() == 1 || titles.iter().any(|it| submit::is_default_name(it));
+    let is_one_student =
+        titles.len() == 1 || titles.iter().any(|it| submit::is_default_archive_name(it));
     let mut chosen = vec![files.remove(0)];
     let is_canvas = chosen[0].students[0].id.is_some();
     for other in files {
@@ -219,7 +220,7 @@ fn stem(name: &str) -> &str {
     archive::stem(name).unwrap_or(name)
 }
 
-/// Returns the year that most workspaces have. One student cannot choose other tests in this way.
+/// Returns the most common course year, so that no single student can choose different tests.
 pub(super) fn most_common_year(entries: &[Entry]) -> Option<u16> {
     let years = || entries.iter().filter_map(|entry| entry.code.as_ref().ok()?.year);
     let known = years().filter(|year| Edition::of(*year).is_ok());
@@ -234,7 +235,7 @@ mod tests {
     use crate::lab::handin::submission::tests::items;
 
     /// Returns the archive of a student whose code is this text.
-    fn zipped(code: &str) -> Vec<u8> {
+    fn zip_with_code(code: &str) -> Vec<u8> {
         archive::zip(&items(&[("kvsrv/src/lib.rs", code.as_bytes())]))
     }
 
@@ -268,15 +269,15 @@ mod tests {
         assert_rows(
             &[
                 ("Lab_2_a_b_attempt_2026-03-01-23-00-00.txt", b"Name: A B (a_b)"),
-                ("Lab_2_a_b_attempt_2026-03-01-23-00-00_z.zip", &zipped("first")),
+                ("Lab_2_a_b_attempt_2026-03-01-23-00-00_z.zip", &zip_with_code("first")),
                 ("Lab_2_a_b_attempt_2026-03-02-10-00-00.txt", b"Name: A B (a_b)"),
                 ("Lab_2_a_b_attempt_2026-03-02-10-00-00_a.pdf", b"%PDF"),
-                ("Lab_2_a_b_attempt_2026-03-02-10-00-00_b.zip", &zipped("second")),
+                ("Lab_2_a_b_attempt_2026-03-02-10-00-00_b.zip", &zip_with_code("second")),
                 ("Lab_2_c_poging_2026-03-02-10-00-00.txt", b"Naam: C (c)"),
                 ("Lab_2_c_poging_2026-03-02-10-00-00_c.rar", b"Rar!"),
-                ("Lab_2_d_attempt_2026-03-02-10-00-00_1.zip", &zipped("one")),
-                ("Lab_2_d_attempt_2026-03-02-10-00-00_2.zip", &zipped("other")),
-                ("Lab_2_e_attempt_2026-03-02-10-00-00_1.zip", &zipped("one")),
+                ("Lab_2_d_attempt_2026-03-02-10-00-00_1.zip", &zip_with_code("one")),
+                ("Lab_2_d_attempt_2026-03-02-10-00-00_2.zip", &zip_with_code("other")),
+                ("Lab_2_e_attempt_2026-03-02-10-00-00_1.zip", &zip_with_code("one")),
                 ("Lab_2_e_attempt_2026-03-02-10-00-00_2.zip", b"PK"),
             ],
             &[
@@ -294,7 +295,7 @@ mod tests {
         let names = ["lab_2_copy_2026-03-02-10-00-00_ann", "lab_2_copy_2026-03-02-10-00-01_bob"];
         let [ann, bob] = names.map(|name| format!("{name}.zip"));
         assert_rows(
-            &[(&ann, &zipped("ann")), (&bob, &zipped("bob"))],
+            &[(&ann, &zip_with_code("ann")), (&bob, &zip_with_code("bob"))],
             &[(names[0], "ann"), (names[1], "bob")],
         );
     }
@@ -304,16 +305,16 @@ mod tests {
         assert_rows(
             &[
                 ("LATE_anon_x7Kp2_70_a.pdf", b"%PDF"),
-                ("LATE_anon_x7Kp2_71_b.zip", &zipped("anonymous")),
-                ("ann_LATE_1234_9876_lab2-1.zip", &zipped("ann")),
+                ("LATE_anon_x7Kp2_71_b.zip", &zip_with_code("anonymous")),
+                ("ann_LATE_1234_9876_lab2-1.zip", &zip_with_code("ann")),
                 ("ann_LATE_1234_9877_design_1_2.pdf", b"%PDF"),
-                ("ann_55_9878_lab2.zip", &zipped("namesake")),
+                ("ann_55_9878_lab2.zip", &zip_with_code("namesake")),
                 ("ann_55_9879_logs.zip", &archive::zip(&items(&[("log.txt", b"")]))),
                 ("ann_55_9880_cut.zip", b"PK"),
-                ("doe_57_9880_lab2.zip", &zipped("before")),
-                ("roe_57_9881_lab2.zip", &zipped("renamed")),
-                ("team_b_56_1_a.zip", &zipped("one")),
-                ("team_b_56_2_b.zip", &zipped("other")),
+                ("doe_57_9880_lab2.zip", &zip_with_code("before")),
+                ("roe_57_9881_lab2.zip", &zip_with_code("renamed")),
+                ("team_b_56_1_a.zip", &zip_with_code("one")),
+                ("team_b_56_2_b.zip", &zip_with_code("other")),
                 ("team_b_56_3_c/notes.txt", b"no code"),
             ],
             &[
@@ -341,7 +342,7 @@ mod tests {
             "cs_6824_1001_ann cs_6824_1002_bob cs_6824_1003_cy",
         ] {
             let files =
-                Vec::from_iter(class.split(' ').map(|it| (format!("{it}.zip"), zipped(it))));
+                Vec::from_iter(class.split(' ').map(|it| (format!("{it}.zip"), zip_with_code(it))));
             let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
             assert_rows(&files, &Vec::from_iter(class.split(' ').map(|name| (name, name))));
         }
@@ -371,7 +372,7 @@ submission_1:
             find(folder.path(), true, &[]).unwrap().entries.remove(0);
         assert!(name.ends_with("on two lines, =Placeholder (submission_1)"), "{name}");
         let mut results = Results::default();
-        results.set("team", Err(Fault::Packing("empty".into())));
+        results.set_result("team", Err(Fault::Packing("empty".into())));
         results.students.insert("team".into(), students);
         let expected = "\u{feff}name,points,of,notes,kit,student,id,email\n\
             team,,,not graded: empty,commit ,É Example,'007,e@example.com\n\
@@ -386,16 +387,16 @@ submission_1:
 
     #[test]
     fn moodle_gives_a_row_with_and_without_folders() {
-        let ann = ("Änn B_7_assignsubmission_file/lab2.zip", &zipped("ann")[..]);
+        let ann = ("Änn B_7_assignsubmission_file/lab2.zip", &zip_with_code("ann")[..]);
         assert_rows(&[ann], &[("Änn B_7_assignsubmission_file", "ann")]);
         assert_rows(
             &[
                 ann,
                 ("Änn B_7_assignsubmission_onlinetext/onlinetext.html", b"<p>"),
                 ("Bo_8_assignsubmission_file_design.pdf", b"%PDF"),
-                ("Bo_8_assignsubmission_file_lab2.zip", &zipped("bo")),
+                ("Bo_8_assignsubmission_file_lab2.zip", &zip_with_code("bo")),
                 ("Bo_8_assignsubmission_onlinetext_onlinetext.html", b"<p>"),
-                ("Bo_9_assignsubmission_file_/lab2.zip", &zipped("another")),
+                ("Bo_9_assignsubmission_file_/lab2.zip", &zip_with_code("another")),
             ],
             &[
                 ("Bo_8_assignsubmission_file_lab2", "bo"),
@@ -426,7 +427,7 @@ submission_2:
             &[
                 ("assignment_5_export/submission_metadata.yml", metadata.as_bytes()),
                 ("assignment_5_export/submission_1/kvsrv/src/lib.rs", b"team"),
-                ("assignment_5_export/submission_2/lab2.zip", &zipped("cy")),
+                ("assignment_5_export/submission_2/lab2.zip", &zip_with_code("cy")),
                 ("assignment_5_export/submission_3/kvsrv/src/lib.rs", b"nobody"),
             ],
             &[

@@ -23,7 +23,7 @@ pub(super) const METADATA_CSV: &str = "submission_metadata.csv";
 /// What Moodle writes after the student.
 pub(super) const MOODLE_MARKER: &str = "_assignsubmission_";
 
-/// The form of the time of an attempt on Blackboard.
+/// The format of Blackboard's attempt timestamps.
 const TIMESTAMP_PATTERN: &str = "_0000-00-00-00-00-00";
 
 /// A student, as a platform knows them. The aliases are Gradescope's keys.
@@ -82,7 +82,7 @@ pub(super) enum Platform {
 }
 
 /// Returns the platform of an upload, and the part of its name that says whose it is.
-pub(super) fn origin(name: &str, students: &[Student]) -> Option<(Platform, String)> {
+pub(super) fn platform_and_owner(name: &str, students: &[Student]) -> Option<(Platform, String)> {
     if submission_number(name).is_some() && !students.is_empty() {
         return Some((Platform::Gradescope, String::new()));
     }
@@ -99,7 +99,7 @@ pub(super) fn submission_number(name: &str) -> Option<u64> {
 }
 
 /// Parses a name that has Canvas's form, and that of no other platform.
-pub(super) fn attachment(name: &str) -> Option<CanvasFile> {
+pub(super) fn canvas_attachment(name: &str) -> Option<CanvasFile> {
     CanvasFile::parse(name).filter(|file| owner(name, &[]).as_ref() == Some(&file.student))
 }
 
@@ -111,8 +111,8 @@ pub(super) fn sequence_number(name: &str) -> Option<u64> {
     if let Some(number) = submission_number(name) {
         return Some(number);
     }
-    match attachment(name) {
-        Some(file) => Some(file.number),
+    match canvas_attachment(name) {
+        Some(file) => Some(file.file_id),
         None => timestamps(name).next()?.1.replace(['_', '-'], "").parse().ok(),
     }
 }
@@ -137,8 +137,7 @@ pub(super) fn archive_stem(name: &str) -> Option<&str> {
 pub(super) struct CanvasFile {
     pub(super) student: Student,
     pub(super) is_late: bool,
-    /// The number of the file.
-    number: u64,
+    file_id: u64,
     /// The name with which it was uploaded, without an archive's extension.
     pub(super) title: String,
 }
@@ -170,7 +169,7 @@ impl CanvasFile {
         (user.len() > 1 && !is_date).then(|| CanvasFile {
             student: Student::new(&words[..at].join("_"), Some(user)),
             is_late: name.starts_with("LATE_anon_") || name.contains(&format!("_LATE_{user}_")),
-            number,
+            file_id: number,
             title: words[at + 2..].join("_"),
         })
     }

@@ -44,7 +44,7 @@ pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, None)?;
-    grader.check(&plan)?;
+    grader.self_check(&plan)?;
     stdout::print("the grader works on this machine\n")
 }
 
@@ -65,11 +65,11 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
         Some(path) if options.resume => Results::load(path)?,
         _ => None,
     };
-    let mut known = saved.as_ref().map(Results::names).unwrap_or_default();
+    let mut known = saved.as_ref().map(Results::upload_names).unwrap_or_default();
     let all = entries.iter().map(|entry| &*entry.name).chain(known.iter().copied());
-    let same = uploads::same_pairs(&files.same, &all.collect())?;
+    let same = uploads::manual_pairs(&files.same, &all.collect())?;
     if let Some(saved) = saved.as_ref().filter(|_| !files.overwrite) {
-        saved.reject_anonymous(&entries)?;
+        saved.reject_unnamed_overwrite(&entries)?;
     }
     let mut in_other_shards = BTreeSet::new();
     if let Some(shard) = shard {
@@ -79,7 +79,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     }
     let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
     known.extend(&names);
-    data_loss::check_overwrite(files, &known, scope(options))?;
+    data_loss::check_overwrite(files, &known, grading_scope(options))?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
     let mut results =
         Results { gradebook, in_other_shards, ..grader.empty_results(&kit, &plan, options) };
@@ -89,17 +89,17 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
         }
         results.resume(saved)?;
     }
-    results.add_pairs(same);
+    results.add_manual_pairs(same);
     results.add_export(export);
     results.add_entries(&entries);
-    results.reject_teams_in_same()?;
-    for name in results.outdated(&entries) {
+    results.reject_paired_teams()?;
+    for name in results.outdated_entries(&entries) {
         printing::error_line!(
             "warning: this code of {name} does not count: the results have a later upload with \
              the same name"
         );
     }
-    grader.check(&plan)?;
+    grader.self_check(&plan)?;
     let writer = report::writer(files);
     let reporter =
         Mutex::new(Reporter { options, results, names, writer, printed_rows: 0, error: None });
@@ -107,7 +107,7 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     reporter.into_inner().expect("no report panics").finish(&inventory, &grader.stop)
 }
 
-fn scope(options: &Options) -> Scope {
+fn grading_scope(options: &Options) -> Scope {
     match options.shard {
         Some(_) => Scope::Shard,
         None if options.all => Scope::Class,
@@ -116,10 +116,14 @@ fn scope(options: &Options) -> Scope {
 }
 
 /// The workspace for grading, and the labs with tests that count.
-type Labs = (Handout, Vec<&'static Lab>);
+type LabSet = (Handout, Vec<&'static Lab>);
 
 /// Chooses the year, and checks the names of the command line.
-fn load_scheme<'a>(kit: &Path, rules: &'a Rubric, entries: &[Entry]) -> Result<(Scheme<'a>, Labs)> {
+fn load_scheme<'a>(
+    kit: &Path,
+    rules: &'a Rubric,
+    entries: &[Entry],
+) -> Result<(Scheme<'a>, LabSet)> {
     let for_year = |year| {
         let scheme = Scheme::new(rules, year)?;
         let codes = || entries.iter().flat_map(|entry| &entry.code);
@@ -139,7 +143,7 @@ fn load_scheme<'a>(kit: &Path, rules: &'a Rubric, entries: &[Entry]) -> Result<(
     }
 }
 
-/// Gives a reason to each entry without a lab. Returns an error if there is nothing to grade.
+/// Marks entries without a lab as ungradable. Returns an error if there is nothing to grade.
 fn require_labs(options: &Options, scheme: &Scheme<'_>, entries: &mut [Entry]) -> Result<()> {
     let edition = scheme.edition;
     let no_lab =
@@ -171,7 +175,7 @@ impl<'a> Grader<'a> {
     fn new(
         kit: &Path,
         scheme: Scheme<'a>,
-        (handout, graded): Labs,
+        (handout, graded): LabSet,
         host: &SandboxArgs,
         seconds: Option<u64>,
     ) -> Result<(Self, Vec<PlannedTest>)> {
@@ -218,7 +222,7 @@ impl<'a> Grader<'a> {
 
     /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
     /// tests. One run is in real time, if any run of the students is.
-    fn check(&self, plan: &[PlannedTest]) -> Result<()> {
+    fn self_check(&self, plan: &[PlannedTest]) -> Result<()> {
         let code = &self.builder.solution;
         let mut sample: Vec<PlannedTest> = plan.to_vec();
         sample.retain(|planned| {
@@ -258,7 +262,7 @@ impl<'a> Grader<'a> {
 
     fn build(&self, code: &Submission, plan: &[&PlannedTest]) -> Result<Builds, Fault> {
         let has_tests = |lab: &&Lab| plan.iter().any(|planned| planned.test.package == lab.package);
-        let labs: Vec<&Lab> = self.builder.labs().filter(has_tests).collect();
+        let labs: Vec<&Lab> = self.builder.student_labs().filter(has_tests).collect();
         self.machine.run_shared(|| self.builder.build(code, &labs, &self.stop)).0
     }
 
@@ -268,20 +272,20 @@ impl<'a> Grader<'a> {
         &self,
         builds: &Builds,
         plan: &[&PlannedTest],
-        is_student: bool,
-        turn: Permit<'_>,
+        uses_scheme_seeds: bool,
+        cpu_permit: Permit<'_>,
     ) -> Result<Vec<TestGrade>> {
         let (hidden, public): (Vec<&PlannedTest>, _) =
             plan.iter().partition(|planned| points::is_hidden(&planned.test));
         // The hidden tests need some of the time that is left.
         let now = Instant::now();
         let half_time = self.deadline.map(|end| now + end.saturating_duration_since(now) / 2);
-        let first = Session::new(self, &builds.public, &public, is_student);
+        let first = Session::new(self, &builds.public, &public, uses_scheme_seeds);
         first.simulate(half_time.filter(|_| !hidden.is_empty()))?;
-        drop(turn);
+        drop(cpu_permit);
         first.run_real_time()?;
         builds.hidden.make_readable()?;
-        let second = Session::new(self, &builds.hidden, &hidden, is_student);
+        let second = Session::new(self, &builds.hidden, &hidden, uses_scheme_seeds);
         second.simulate(None)?;
         second.run_real_time()?;
         Ok(first.results().into_iter().chain(second.results()).collect())
@@ -299,7 +303,7 @@ impl<'a> Grader<'a> {
         });
         let rules = format!(
             "{} {:?} {:?}",
-            self.scheme.description(),
+            self.scheme.scoring_fingerprint(),
             self.sandbox.limits,
             Vec::from_iter(tests)
         );
@@ -318,7 +322,7 @@ impl<'a> Grader<'a> {
         }
     }
 
-    /// Builds a submission while the one before it is simulated, and earlier ones wait in real time.
+    /// Pipelines the submissions: one builds, one is simulated, and earlier ones run in real time.
     fn grade_all(&self, entries: &[Entry], plan: &[PlannedTest], reporter: &Mutex<Reporter<'_>>) {
         let in_flight = Semaphore::new(MAX_IN_FLIGHT_PER_CORE * self.machine.cores);
         let cores = Semaphore::new(1);
@@ -329,7 +333,7 @@ impl<'a> Grader<'a> {
                 self.stop.end_batch();
             }
         };
-        reporter().print();
+        reporter().print_ready_rows();
         thread::scope(|scope| {
             for entry in entries {
                 let permit = in_flight.acquire();
@@ -358,17 +362,17 @@ impl<'a> Grader<'a> {
                     }
                     _ => self.build(code, &plan),
                 };
-                let is_exclusive = built.as_ref().is_ok_and(|built| built.is_exclusive);
-                let (turn, finish) = (cores.acquire(), &finish);
+                let blocks_next_build = built.as_ref().is_ok_and(|built| built.blocks_next_build);
+                let (cpu_permit, finish) = (cores.acquire(), &finish);
                 let runs = scope.spawn(move || {
                     let _permit = permit;
                     let grade = built.and_then(|built| {
-                        let tests = self.run(&built, &plan, true, turn)?;
+                        let tests = self.run(&built, &plan, true, cpu_permit)?;
                         Ok(self.grade(entry, code, start, tests, &built))
                     });
                     finish(entry, grade);
                 });
-                if is_exclusive {
+                if blocks_next_build {
                     runs.join().expect("no run panics");
                 }
             }
@@ -426,12 +430,12 @@ impl Reporter<'_> {
             let kit = &self.results.kit;
             let written =
                 path.map_or(Ok(()), |path| gradescope::write_results(path, result.as_ref(), kit));
-            self.results.set(name, result);
+            self.results.set_result(name, result);
             let files = &self.options.files;
             self.error = written
                 .and_then(|()| report::save(&mut self.writer, files, &self.results, name))
                 .err();
-            self.print();
+            self.print_ready_rows();
         }
         self.error.is_none()
     }
@@ -445,7 +449,7 @@ impl Reporter<'_> {
         report::finish(&mut writer, files, &results)?;
         let is_reconciled =
             results.reconcile(&mut writer, inventory, |name| names.contains(name))?;
-        let others = results.names().len() - names.len();
+        let others = results.upload_names().len() - names.len();
         if others > 0 {
             printing::error_line!(
                 "the files also keep {}",
@@ -463,9 +467,9 @@ impl Reporter<'_> {
     }
 
     /// Prints the next rows, in the order of their names.
-    fn print(&mut self) {
+    fn print_ready_rows(&mut self) {
         for name in self.names.iter().skip(self.printed_rows) {
-            let row = self.results.latest(name).expect("each entry has a result");
+            let row = self.results.latest_result(name).expect("each entry has a result");
             if matches!(row, Err(Fault::Pending)) {
                 return;
             }

@@ -14,7 +14,7 @@ const BLACKBOARD_MARKER: &str = " [total pts:";
 const BRIGHTSPACE_MARKER: &str = " points grade <numeric maxpoints:";
 
 /// The normalized headings of the grade column if `--column` is absent.
-const DEFAULT_NAMES: [&str; 4] = ["grade", "points", "score", "totalscore"];
+const DEFAULT_GRADE_HEADINGS: [&str; 4] = ["grade", "points", "score", "totalscore"];
 
 /// The normalized headings of columns that cannot have a maximum.
 const TEXT_HEADINGS: [&str; 6] = ["section", "status", "comment", "comments", "notes", "feedback"];
@@ -31,7 +31,7 @@ const PLATFORM_HEADINGS: [&str; 7] = [
 ];
 
 /// What platforms write into a cell that has no grade, in lower case.
-const PLACEHOLDERS: [&str; 8] =
+const NO_GRADE_VALUES: [&str; 8] =
     ["", "-", "--", "needs grading", "needs marking", "in progress", "not graded", "ungraded"];
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ impl Column {
     pub(super) fn new(roster: &mut Roster, name: Option<&str>) -> Result<Self> {
         let headings = roster.table.headings();
         let width = headings.len();
-        let has_maximums = roster.points_possible.is_some()
+        let has_maximums = roster.max_points_row.is_some()
             || headings.iter().any(|it| split_heading(it).is_some() || assignment_of(it).is_some());
         let is_canvas = headings[0] == "Student" && headings.iter().any(|it| title(it) != it);
         // Blackboard translates its headings, but always appends the column's number.
@@ -58,8 +58,8 @@ impl Column {
         // A platform would turn a mistyped name into a new assignment.
         let index = find_or_add(&mut roster.table, name, !has_maximums)?;
         let mut scales = BTreeMap::new();
-        for &row in &roster.students {
-            let (text, display) = cell_maximum(roster, row, index);
+        for &row in &roster.student_rows {
+            let (text, display) = cell_max_points(roster, row, index);
             let scale = Scale::new(text, &roster.table)?;
             let checked = match (scale.maximum, &*display.to_lowercase()) {
                 (None, _) if is_export && index < width => Err("the roster gives no maximum"),
@@ -80,7 +80,7 @@ fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<u
         Some(name) => {
             [&*headings[*at], title(&headings[*at])].contains(&&*name.trim().to_lowercase())
         }
-        None => DEFAULT_NAMES.contains(&&*normalize(&headings[*at])),
+        None => DEFAULT_GRADE_HEADINGS.contains(&&*normalize(&headings[*at])),
     });
     let has_scale = ["identifier", "scale"].iter().all(|word| headings.iter().any(|it| it == word));
     ensure!(!has_scale, "the assignment has a scale: set its grade type to points");
@@ -124,22 +124,22 @@ fn title(heading: &str) -> &str {
     }
 }
 
-/// If a column has maximums, returns their assignment, which is empty in a file with only one.
+/// Returns the assignment in a "max points" heading. It is empty in a single-assignment file.
 fn assignment_of(heading: &str) -> Option<String> {
     let heading = normalize(heading);
     heading.strip_suffix("maxpoints").or(heading.strip_suffix("maximumgrade")).map(str::to_owned)
 }
 
 /// Returns the maximum of a cell and its display format. Both may be empty.
-fn cell_maximum(
-    Roster { table, points_possible, .. }: &Roster,
+fn cell_max_points(
+    Roster { table, max_points_row, .. }: &Roster,
     row: usize,
     column: usize,
 ) -> (&str, &str) {
-    match (points_possible, split_heading(&table.headings()[column])) {
+    match (max_points_row, split_heading(&table.headings()[column])) {
         (Some(row), _) => (table.get(*row, column), ""),
         (_, Some([_, maximum, display])) => (maximum, display),
-        _ => match maximum_column(table.headings(), column) {
+        _ => match max_points_column(table.headings(), column) {
             Some(at) => (table.get(row, at), ""),
             None => (bracketed_maximum(&table.headings()[column]).unwrap_or(""), ""),
         },
@@ -153,7 +153,7 @@ fn bracketed_maximum(heading: &str) -> Option<&str> {
 }
 
 /// Finds the maximums of a grade column, unless they could belong to a different one.
-fn maximum_column(headings: &[String], column: usize) -> Option<usize> {
+fn max_points_column(headings: &[String], column: usize) -> Option<usize> {
     let name = normalize(&headings[column]);
     let is_named = headings.iter().any(|it| assignment_of(it).as_ref() == Some(&name));
     let assignment = if is_named { &name } else { "" };
@@ -168,7 +168,7 @@ fn maximum_column(headings: &[String], column: usize) -> Option<usize> {
         Some(before) => {
             Field::from_heading(before).is_some()
                 || TEXT_HEADINGS.contains(&&*normalize(before))
-                || DEFAULT_NAMES.contains(&&*name)
+                || DEFAULT_GRADE_HEADINGS.contains(&&*name)
         }
         None => true,
     };
@@ -184,7 +184,7 @@ pub(super) struct Scale {
 
 impl Scale {
     fn new(text: &str, table: &Table) -> Result<Self> {
-        let text = without_thousands(text);
+        let text = strip_separators(text);
         let number = parse_number(&text).filter(|it| (0.0..1e9).contains(it));
         let may_be_thousands = text.split_once(',').is_some_and(|(_, digits)| digits.len() == 3);
         if !text.is_empty() && number.is_none() || may_be_thousands {
@@ -220,25 +220,25 @@ impl Cell {
         let text = text.to_lowercase();
         // After a new attempt, Blackboard writes an existing grade as `Needs Grading(80.00)`.
         let value = match text.split_once('(') {
-            Some((status, rest)) if PLACEHOLDERS.contains(&status.trim()) => {
+            Some((status, rest)) if NO_GRADE_VALUES.contains(&status.trim()) => {
                 rest.trim_end_matches(')')
             }
             _ => &text,
         };
         match value {
             "ex" | "excused" | "exempt" => Cell::Excused,
-            _ if PLACEHOLDERS.contains(&value) => Cell::Empty,
+            _ if NO_GRADE_VALUES.contains(&value) => Cell::Empty,
             _ => parse_number(value).map_or(Cell::Text, Cell::Grade),
         }
     }
 }
 
 fn parse_number(text: &str) -> Option<f64> {
-    without_thousands(text).replace(',', ".").parse().ok().filter(|it: &f64| it.is_finite())
+    strip_separators(text).replace(',', ".").parse().ok().filter(|it: &f64| it.is_finite())
 }
 
 /// If a number has both a comma and a dot, removes the first, which separates the thousands.
-fn without_thousands(text: &str) -> String {
+fn strip_separators(text: &str) -> String {
     match (text.find(','), text.find('.')) {
         (Some(comma), Some(dot)) => text.replace(if comma < dot { ',' } else { '.' }, ""),
         _ => text.to_owned(),

@@ -21,7 +21,7 @@ pub(super) struct Gradebook {
     /// Where the copy goes.
     pub(super) path: PathBuf,
     column: Column,
-    keeps_grades: bool,
+    keeps_existing_grades: bool,
 }
 
 /// A roster with the new grades.
@@ -49,7 +49,7 @@ impl Gradebook {
         let context = || cannot("use the roster", source);
         let mut roster = Roster::read(source).with_context(context)?;
         let column = Column::new(&mut roster, files.column.as_deref()).with_context(context)?;
-        Ok(Some(Gradebook { roster, path, column, keeps_grades: files.keep_grades }))
+        Ok(Some(Gradebook { roster, path, column, keeps_existing_grades: files.keep_grades }))
     }
 
     /// Enters the grades into a copy of the roster.
@@ -95,7 +95,7 @@ impl Gradebook {
             filled.is_complete = false;
         }
         let path = escaped_name(&self.path);
-        let all = self.roster.students.len();
+        let all = self.roster.student_rows.len();
         filled.messages.extend(scales);
         filled.messages.push(format!("{path} has the grades of {entered} of {all} students"));
         filled
@@ -108,11 +108,11 @@ impl Gradebook {
         match Cell::parse(old) {
             Cell::Empty => {}
             cell if cell == Cell::parse(&new) => return true,
-            Cell::Grade(_) if !self.keeps_grades => {
+            Cell::Grade(_) if !self.keeps_existing_grades => {
                 filled.messages.push(format!("warning: {student} changes from {old} to {new}"));
             }
             cell => {
-                filled.is_complete &= cell != Cell::Text || self.keeps_grades;
+                filled.is_complete &= cell != Cell::Text || self.keeps_existing_grades;
                 filled.messages.push(format!("warning: {student} keeps {old} instead of {new}"));
                 return false;
             }

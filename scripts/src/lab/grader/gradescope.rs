@@ -128,7 +128,7 @@ fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
             "name": format!("{}: {}", test.part, test.tally.name()),
             "score": test.points,
             "max_score": test.of,
-            "output": format!("{}\n{}", report::reason(grade, test), report::failure_details(test)),
+            "output": format!("{}\n{}", report::score_reason(grade, test), report::failure_details(test)),
             "visibility": if test.hidden { "after_published" } else { "visible" },
         })
     };
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn results_have_the_fields_of_the_specification() {
-        let mut grade = report::tests::grade();
+        let mut grade = report::tests::sample_grade();
         grade.tests[2].hidden = true;
         let found = results_json(Ok(&grade), "abc").unwrap();
         assert_eq!((&found["score"], &found["output_format"]), (&json!(4.0), &json!("text")));
@@ -163,7 +163,7 @@ mod tests {
 
     #[test]
     fn results_have_no_text_of_a_hidden_test() {
-        let found = results_json(Ok(&report::tests::with_secrets()), "abc").unwrap();
+        let found = results_json(Ok(&report::tests::grade_with_secrets()), "abc").unwrap();
         assert!(!found.to_string().contains("SECRET"), "{found:#}");
         assert_eq!(found["tests"][3]["name"], "raft 2A: hidden test 1");
         assert_eq!(found["stdout_visibility"], "hidden");

@@ -32,12 +32,12 @@ enum Key {
     /// The name, the id, and the title with which the file was uploaded.
     Canvas(Student, String),
     /// The position of a pair of `--same`.
-    SamePair(usize),
+    ManualPair(usize),
 }
 
 impl Key {
     fn is_person(&self) -> bool {
-        !matches!(self, Key::Upload(_) | Key::SamePair(_))
+        !matches!(self, Key::Upload(_) | Key::ManualPair(_))
     }
 }
 
@@ -51,16 +51,16 @@ struct OwnerClaim {
     is_late: bool,
 }
 
-/// The export and the platform's number of an upload.
+/// An upload's export index and its sequence number on the platform.
 type Position = Option<(Option<usize>, u64)>;
 
-/// The position of an upload, and the steps of `--same` after it.
+/// An upload's position, then its depth in a chain of `--same` pairs.
 type Order = (Position, usize);
 
 /// Returns, for each student of each upload, the index of the upload that supersedes it. Only a
 /// grade or a newer export replaces a result. Where no order is known, the last upload counts.
-pub(super) fn successors(uploads: &[Upload], class: &Results) -> Vec<Vec<Option<usize>>> {
-    let claims = claims(uploads, class);
+pub(super) fn superseded_by(uploads: &[Upload], class: &Results) -> Vec<Vec<Option<usize>>> {
+    let claims = owner_claims(uploads, class);
     let rank = |at: usize| {
         let order = claims[at].order;
         (order, order.0.map(|_| &uploads[at].name), at)
@@ -114,8 +114,8 @@ pub(super) fn successors(uploads: &[Upload], class: &Results) -> Vec<Vec<Option<
 }
 
 /// Returns whether newer Gradescope exports have the submission or a teammate, but not this member.
-pub(super) fn is_removed(upload: &Upload, member: usize, class: &Results) -> bool {
-    let Some(export) = class.export_of(&upload.name) else { return false };
+pub(super) fn has_left_team(upload: &Upload, member: usize, class: &Results) -> bool {
+    let Some(export) = class.last_export_with(&upload.name) else { return false };
     let Some(own) = upload.students.get(member).map(student_keys) else { return false };
     let team = Vec::from_iter(upload.students.iter().flat_map(student_keys));
     let number = downloads::submission_number(&upload.name);
@@ -133,12 +133,12 @@ pub(super) fn is_removed(upload: &Upload, member: usize, class: &Results) -> boo
 }
 
 /// Returns two latest grades of one student that have no order. Ignores the first `skip` uploads.
-pub(super) fn find_tie<'a>(
+pub(super) fn find_unordered_uploads<'a>(
     uploads: &'a [Upload],
     skip: usize,
     class: &Results,
 ) -> Option<[&'a str; 2]> {
-    let mut graded = Vec::from_iter(uploads.iter().zip(claims(uploads, class)).skip(skip));
+    let mut graded = Vec::from_iter(uploads.iter().zip(owner_claims(uploads, class)).skip(skip));
     graded.retain(|(upload, _)| upload.result.is_ok());
     graded.sort_by_key(|(_, claim)| Reverse(claim.order));
     let mut latest = BTreeMap::new();
@@ -156,8 +156,8 @@ pub(super) fn find_tie<'a>(
 /// Returns each number that is in the names of several students, with an upload of each one.
 pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String, Vec<String>)> {
     let mut numbers: BTreeMap<String, BTreeMap<Key, String>> = BTreeMap::new();
-    let successors = successors(uploads, class);
-    for (at, (upload, mut claim)) in uploads.iter().zip(claims(uploads, class)).enumerate() {
+    let successors = superseded_by(uploads, class);
+    for (at, (upload, mut claim)) in uploads.iter().zip(owner_claims(uploads, class)).enumerate() {
         if successors[at].contains(&None)
             && let Some(student) = downloads::owner(&upload.name, &[])
             && let Some(number) = student.id.or(student.participant)
@@ -167,7 +167,7 @@ pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String,
         }
     }
     for (Upload { name, students, .. }, successors) in uploads.iter().zip(successors) {
-        if let Some((Platform::Gradescope, _)) = downloads::origin(name, students) {
+        if let Some((Platform::Gradescope, _)) = downloads::platform_and_owner(name, students) {
             for (student, _) in students.iter().zip(successors).filter(|it| it.1.is_none()) {
                 if let Some(Key::Id(id, _)) = student_keys(student).into_iter().next() {
                     numbers.entry(id).or_default().insert(Key::Upload(name.clone()), name.clone());
@@ -240,9 +240,10 @@ fn roster_keys(owner: &Owner, name: &str) -> Vec<Key> {
     }
 }
 
-fn claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
-    let position = |name: &str| Some((class.export_of(name), downloads::sequence_number(name)?));
-    let orders = pair_orders(&class.same, position);
+fn owner_claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
+    let position =
+        |name: &str| Some((class.last_export_with(name), downloads::sequence_number(name)?));
+    let orders = order_pairs(&class.same, position);
     let mut claims = Vec::new();
     for (Upload { name, .. }, mut students) in uploads.iter().zip(owner_keys(uploads, class)) {
         for keys in &mut students {
@@ -250,7 +251,7 @@ fn claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
         }
         let order = orders.get(&**name).copied().unwrap_or((position(name), 0));
         let is_late = CanvasFile::parse(name).is_some_and(|file| file.is_late);
-        claims.push(OwnerClaim { students, order, export: class.export_of(name), is_late });
+        claims.push(OwnerClaim { students, order, export: class.last_export_with(name), is_late });
     }
     for (index, pair) in class.same.iter().enumerate() {
         let found = pair.each_ref().map(|name| uploads.iter().rposition(|it| it.name == *name));
@@ -262,7 +263,7 @@ fn claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
         }
         for keys in claims.iter_mut().flat_map(|claim| &mut claim.students) {
             if keys.iter().any(|key| joined.contains(key)) {
-                keys.push(Key::SamePair(index));
+                keys.push(Key::ManualPair(index));
             }
         }
     }
@@ -271,21 +272,21 @@ fn claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
 
 /// Returns whether both uploads are Canvas attachments, with different titles.
 fn have_different_titles(pair: &[String; 2]) -> bool {
-    let files = pair.each_ref().map(|name| downloads::attachment(name));
+    let files = pair.each_ref().map(|name| downloads::canvas_attachment(name));
     matches!(files, [Some(one), Some(other)] if one.base_title() != other.base_title())
 }
 
 /// Puts the second upload of each pair after the first, unless the platform orders them.
-fn pair_orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
+fn order_pairs(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
     let names = same.iter().flatten();
     let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (position(it), 0))));
-    let mut same_pairs = Vec::from_iter(same);
-    same_pairs.retain(|pair| {
+    let mut manual_pairs = Vec::from_iter(same);
+    manual_pairs.retain(|pair| {
         have_different_titles(pair) || pair.iter().any(|name| orders[&**name].0.is_none())
     });
     // The pairs of a chain come in any order, so a round may get only one step further.
-    for _ in 0..same_pairs.len() {
-        for [earlier, later] in &same_pairs {
+    for _ in 0..manual_pairs.len() {
+        for [earlier, later] in &manual_pairs {
             let before = orders[&**earlier];
             let own = orders[&**later];
             orders.insert(later, (own.0.max(before.0), own.1.max(before.1 + 1)));
@@ -294,8 +295,8 @@ fn pair_orders(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTr
     orders
 }
 
-/// A name can change, and two people can have the same one, so it counts only if there is nothing
-/// else. Students type their own ids, also `0` and `none`.
+/// Uses the name only as a last resort, because names change and collide. Ignores placeholder ids
+/// such as `0` and `none`, which students type in themselves.
 fn student_keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
     let id = id.as_ref().filter(|id| id.contains(|digit| matches!(digit, '1'..='9')));
     let email = email.as_ref().filter(|email| !email.is_empty());
@@ -336,7 +337,7 @@ fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
 fn original_title<'a>(title: &'a str, all: &BTreeSet<&str>) -> &'a str {
     if let Some((first, copy)) = title.rsplit_once('-')
         && copy.parse::<u8>().is_ok()
-        && (all.contains(first) || submit::is_default_name(first))
+        && (all.contains(first) || submit::is_default_archive_name(first))
     {
         return first;
     }

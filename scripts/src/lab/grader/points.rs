@@ -69,7 +69,7 @@ impl Points {
                 lab.part_words().any(|word| word == row)
                     || lab_tests
                         .iter()
-                        .any(|test| row_names(edition, lab, test).iter().any(|is| is == row))
+                        .any(|test| lookup_keys(edition, lab, test).iter().any(|is| is == row))
             };
             if let Some(row) = rows.keys().find(|row| !lab_tests.is_empty() && !is_known(row)) {
                 let (lab, year) = (lab.package, edition.year);
@@ -91,7 +91,7 @@ impl Points {
             Points::Custom(_, labs) => {
                 let mut tables = labs.iter().filter(|(lab, _)| lab.package == test.package);
                 tables.find_map(|(lab, rows)| {
-                    row_names(edition, lab, test).iter().find_map(|row| rows.get(row).copied())
+                    lookup_keys(edition, lab, test).iter().find_map(|row| rows.get(row).copied())
                 })
             }
         };
@@ -99,19 +99,19 @@ impl Points {
     }
 }
 
-/// Returns whether students do not get a test.
+/// Returns whether a test is withheld from students.
 pub(super) fn is_hidden(test: &Test) -> bool {
     test.path.starts_with(handout::class::HIDDEN_MODULE)
 }
 
-/// Returns the part in whose tag the name of a test ends.
+/// Returns the part whose tag is the suffix of the test's name.
 pub(super) fn part_of<'a>(edition: &'a Edition, test: &Test) -> Option<&'a Part> {
     edition.parts_of(Lab::of(&test.package)?).find(|part| part.filter() == test.last_word())
 }
 
 /// Returns the rows of a table that are about a test, the most exact first. A row has the
 /// test's or the part's name in this repository or in the year of the course.
-fn row_names(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
+fn lookup_keys(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
     let (name, last) = (test.name().to_owned(), test.last_word().to_owned());
     let Some((part, entry)) = edition.entry_of(lab.package, &test.path) else {
         // If the year has another form of the test, the names of other years mean that form.

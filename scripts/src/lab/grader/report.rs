@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Error, Result};
 
-use super::data_loss::{self, losses, parse_csv, parse_html, parse_json, parse_junit};
+use super::data_loss::{self, lost_grades, parse_csv, parse_html, parse_json, parse_junit};
 use super::results::{Fault, Grade, Results, Row, TestGrade};
 use super::uploads::Upload;
 use super::{csv_report, downloads, student_view};
@@ -30,7 +30,7 @@ fn summary(grade: &Grade) -> String {
     format!("{}: {points} of {of} points in {wall_s:.0} s{forged}{note}", printing::escaped(name))
 }
 
-/// Returns a line if the code has written to the tester's report. Its zero is not an ordinary one.
+/// Flags code that tampered with the tester's report, so that its zero stands out.
 fn forgery_note(grade: &Grade) -> Option<String> {
     let tests = grade.tests.iter().filter(|test| test.is_forged).count();
     (tests > 0).then(|| format!("FORGED results in {}", counted(tests as u64, "test")))
@@ -46,9 +46,9 @@ pub(super) fn shared_static_note(tests: &[TestGrade]) -> Option<String> {
 }
 
 /// Returns why a test gives its points, or why not.
-pub(super) fn reason(grade: &Grade, test: &TestGrade) -> String {
+pub(super) fn score_reason(grade: &Grade, test: &TestGrade) -> String {
     let Tally { runs, failed, failures, .. } = &test.tally;
-    if let Some(problem) = grade.problem(test) {
+    if let Some(problem) = grade.build_problem(test) {
         return first_line(problem).to_owned();
     }
     let reason = match failures.first() {
@@ -92,7 +92,7 @@ pub(super) fn first_line(text: &str) -> &str {
     text.lines().next().unwrap_or_default().trim_end_matches(':')
 }
 
-/// Returns the end of a line about tests with undecided checks, and nothing for other tests.
+/// Returns a suffix that mentions the undecided checks, if any.
 fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
     describe_undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
 }
@@ -114,7 +114,7 @@ pub(super) fn to_text(name: &str, row: Row<'_>, short: bool) -> String {
     for test in &grade.tests {
         let (points, of) = (format!("{}/{}", test.points, test.of), &test.tally);
         let _ = write!(text, "{points:>7}  {:<packages$}  {:<names$}", of.package, of.name());
-        let _ = writeln!(text, "  {}", printing::escaped(&reason(grade, test)));
+        let _ = writeln!(text, "  {}", printing::escaped(&score_reason(grade, test)));
     }
     let remarks = remarks(grade);
     format!("{text}{}{remarks}{}\n", if remarks.is_empty() { "" } else { "\n" }, summary(grade))
@@ -166,7 +166,7 @@ pub(super) fn finish(out: &mut Writer, files: &Outputs, results: &Results) -> Re
     for Upload { name, replaced_by, .. } in &results.superseded {
         if replaced_by.is_some() && !rows.contains_key(&**name) {
             out.remove(&folder.join(report_file_name(name)))?;
-            out.remove(&folder.join(import_file_name(name)))?;
+            out.remove(&folder.join(moodle_report_file_name(name)))?;
         }
     }
     Ok(())
@@ -181,16 +181,16 @@ fn write(
 ) -> Result<()> {
     if let Some(path) = &files.json {
         let json = serde_json::to_string_pretty(results).expect("text and numbers become JSON");
-        out.write(path, (json + "\n").into(), |old, new| losses(parse_json, old, new))?;
+        out.write(path, (json + "\n").into(), |old, new| lost_grades(parse_json, old, new))?;
     }
     if let Some(path) = &files.junit {
-        out.write(path, to_junit(results).into(), |old, new| losses(parse_junit, old, new))?;
+        out.write(path, to_junit(results).into(), |old, new| lost_grades(parse_junit, old, new))?;
     }
     if let Some(path) = &files.page {
-        out.write(path, to_html(results).into(), |old, new| losses(parse_html, old, new))?;
+        out.write(path, to_html(results).into(), |old, new| lost_grades(parse_html, old, new))?;
     }
     if let Some(path) = &files.csv {
-        out.write(path, csv_report::csv(results), |old, new| losses(parse_csv, old, new))?;
+        out.write(path, csv_report::csv(results), |old, new| lost_grades(parse_csv, old, new))?;
     }
     let Some(folder) = &files.reports else { return Ok(()) };
     fs::create_dir_all(folder).with_context(|| cannot("write", folder))?;
@@ -198,7 +198,7 @@ fn write(
         if is_new(name) && !matches!(row, Err(Fault::Pending)) {
             let report = student_report(name, row, results);
             let mut file = folder.join(report_file_name(name));
-            let mut stale = folder.join(import_file_name(name));
+            let mut stale = folder.join(moodle_report_file_name(name));
             if files.roster.is_some() {
                 std::mem::swap(&mut file, &mut stale);
             }
@@ -212,7 +212,7 @@ fn write(
 }
 
 /// Moodle's upload of feedback files needs `_` after the plugin's name, and ignores hidden files.
-fn import_file_name(name: &str) -> String {
+fn moodle_report_file_name(name: &str) -> String {
     if !name.contains(downloads::MOODLE_MARKER) {
         return report_file_name(name);
     }
@@ -246,7 +246,7 @@ fn to_junit(results: &Results) -> String {
         let mut suite = match row {
             Ok(grade) => {
                 let case = |test: &TestGrade| match test.tally.runs {
-                    0 => junit::not_run(&test.tally, &reason(grade, test)),
+                    0 => junit::not_run(&test.tally, &score_reason(grade, test)),
                     _ => junit::case(&test.tally),
                 };
                 junit::suite(name, grade.wall_s, grade.tests.iter().map(case))
@@ -303,7 +303,7 @@ fn to_html(results: &Results) -> String {
                 0 => "passed",
                 _ => "undecided",
             };
-            let (name, reason) = (escape(tally.name()), escape(&reason(grade, test)));
+            let (name, reason) = (escape(tally.name()), escape(&score_reason(grade, test)));
             let _ = write!(text, "<tr class=\"{class}\"><td>{} {name}", escape(&tally.package));
             let _ = write!(text, "<td>{points}<td>{of}<td>{reason}");
             if let Some(first) = tally.failures.first() {
@@ -316,7 +316,6 @@ fn to_html(results: &Results) -> String {
     text
 }
 
-/// Escapes text for the page.
 fn escape(text: &str) -> String {
     quick_xml::escape::escape(printing::escaped_lines(text)).into_owned()
 }
@@ -331,7 +330,7 @@ pub(super) mod tests {
     use crate::runner::{Failure, Run};
 
     /// A submission with a test that passed, one that failed, and one that did not compile.
-    pub(in crate::lab::grader) fn grade() -> Grade {
+    pub(in crate::lab::grader) fn sample_grade() -> Grade {
         let test = |package: &str, name: &str, points, runs| {
             let part = format!("{package} {}", &name[2..]);
             let (package, test) = (package.to_owned(), format!("a::{name}"));
@@ -356,14 +355,14 @@ pub(super) mod tests {
         Grade::new("alice & bob", Duration::from_secs(2), problems, tests)
     }
 
-    fn class(grade: Grade) -> Results {
+    fn class_results(grade: Grade) -> Results {
         let not_graded = BTreeMap::from([("<b>".into(), Fault::Packing("it is <empty>".into()))]);
         Results { kit: "abc123".into(), submissions: vec![grade], not_graded, ..Results::default() }
     }
 
     #[test]
     fn a_student_gets_the_diagnosis_and_the_command() {
-        let mut results = class(grade());
+        let mut results = class_results(sample_grade());
         results.submissions[0].tests[1].diagnosis = Some("S1 holds the lock".into());
         let report = |results: &Results| student_report("a", Ok(&results.submissions[0]), results);
         for part in
@@ -377,7 +376,7 @@ pub(super) mod tests {
 
     #[test]
     fn a_static_and_a_replay_that_needs_linux_are_named() {
-        let mut tests = grade().tests;
+        let mut tests = sample_grade().tests;
         assert_eq!(shared_static_note(&tests), None);
         assert!(!failure_details(&tests[1]).contains("Linux"));
         let finding = tests[1].tally.failures[0].finding.get_or_insert_default();
@@ -395,13 +394,13 @@ pub(super) mod tests {
             0/4  kvraft  z_3A  kvraft does not compile\n\n\
             kvraft does not compile:\nerror: <x>\n\
             alice & bob: 4 of 12 points in 2 s\n";
-        assert_eq!(to_text("", Ok(&grade()), false), expected);
-        assert_eq!(to_text("", Ok(&grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
+        assert_eq!(to_text("", Ok(&sample_grade()), false), expected);
+        assert_eq!(to_text("", Ok(&sample_grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
     }
 
     #[test]
     fn junit_has_a_suite_for_each_submission() {
-        let xml = to_junit(&class(grade()));
+        let xml = to_junit(&class_results(sample_grade()));
         let suite = r#"name="alice &amp; bob" tests="3" skipped="0" errors="0" failures="2""#;
         assert!(xml.contains(suite), "{xml}");
         assert!(
@@ -413,7 +412,7 @@ pub(super) mod tests {
 
     #[test]
     fn every_report_names_undecided_checks() {
-        let mut tests = grade().tests;
+        let mut tests = sample_grade().tests;
         tests[0].tally.unknown = 2;
         let grade = Grade::new("alice", Duration::ZERO, BTreeMap::new(), tests);
         let row = "10 of 10 runs passed; 2 checks could not be decided\n";
@@ -421,7 +420,7 @@ pub(super) mod tests {
         assert!(to_text("", Ok(&grade), false).contains(row));
         assert_eq!(to_text("", Ok(&grade), true), summary);
         assert_eq!(serde_json::to_value(&grade).unwrap()["unknown"], 2);
-        let grades = class(grade);
+        let grades = class_results(grade);
         assert!(to_junit(&grades).contains("<system-out>2 checks could not be decided"));
         let page = to_html(&grades);
         for part in ["alice</a><td>4<td>12<td>2\n", "<tr class=\"undecided\"><td>raft x_2A", row] {
@@ -431,19 +430,19 @@ pub(super) mod tests {
 
     #[test]
     fn every_table_marks_a_forged_result() {
-        let mut grade = grade();
+        let mut grade = sample_grade();
         grade.tests[1].is_forged = true;
         let line = "alice & bob: 4 of 12 points in 2 s; FORGED results in 1 test\n";
         assert_eq!(to_text("", Ok(&grade), true), line);
-        let grades = class(grade);
+        let grades = class_results(grade);
         let csv = String::from_utf8(csv_report::csv(&grades)).unwrap();
         assert!(csv.contains("bob,4,12,4,0,FORGED results in 1 test; kvraft does not"), "{csv}");
         assert!(to_html(&grades).contains("bob</a> <b>FORGED results in 1 test</b><td>4"));
     }
 
     /// A submission in which every text that comes from a hidden test has the word SECRET.
-    pub(in crate::lab::grader) fn with_secrets() -> Grade {
-        let mut grade = grade();
+    pub(in crate::lab::grader) fn grade_with_secrets() -> Grade {
+        let mut grade = sample_grade();
         let problem = "rsm does not compile with the hidden tests:\nerror: SECRET";
         grade.hidden_problems = Some(BTreeMap::from([("rsm".into(), problem.into())]));
         for package in ["raft", "rsm"] {
@@ -463,7 +462,7 @@ pub(super) mod tests {
     #[test]
     fn a_student_gets_only_the_figures_of_hidden_tests() {
         let report = |row: Row<'_>| student_report("a", row, &Results::default());
-        let mut grade = with_secrets();
+        let mut grade = grade_with_secrets();
         assert!(
             to_text("", Ok(&grade), false).contains("error: SECRET"),
             "the instructor sees all"
@@ -486,7 +485,7 @@ pub(super) mod tests {
 
     #[test]
     fn page_escapes_the_texts_of_students() {
-        let page = to_html(&class(grade()));
+        let page = to_html(&class_results(sample_grade()));
         for text in ["alice &amp; bob", "&lt;no&gt; leader", "error: &lt;x&gt;", "LAB_SEED=0x3"] {
             assert!(page.contains(text), "{text}");
         }

@@ -40,7 +40,7 @@ pub(super) struct Results {
     /// The commit of the kit.
     #[serde(default)]
     pub(super) kit: String,
-    /// A hash of the tests, the seeds and the points. Only results with the same hash compare.
+    /// A hash of the tests, seeds and points. Results are comparable only if it is equal.
     #[serde(default)]
     pub(super) setup: String,
     /// The value of `--shard`.
@@ -235,8 +235,8 @@ impl Results {
     }
 
     /// Remembers which uploads the instructor has given to one student.
-    pub(super) fn add_pairs(&mut self, same_pairs: Vec<[String; 2]>) {
-        for pair in same_pairs {
+    pub(super) fn add_manual_pairs(&mut self, manual_pairs: Vec<[String; 2]>) {
+        for pair in manual_pairs {
             if !self.same.contains(&pair) {
                 self.same.push(pair);
             }
@@ -244,7 +244,7 @@ impl Results {
     }
 
     /// Joins the results of all shards of a class.
-    fn merged(
+    fn merge_shards(
         files: Vec<(&PathBuf, Self)>,
         same: &[String],
         gradebook: Option<Gradebook>,
@@ -277,7 +277,7 @@ impl Results {
             all.isolated &= part.isolated;
             uploads.append(&mut part.superseded);
             counting.extend(part.take_uploads());
-            all.add_pairs(part.same);
+            all.add_manual_pairs(part.same);
         }
         all.exports = exports;
         all.gradebook = gradebook;
@@ -285,18 +285,18 @@ impl Results {
         counting.sort_by_key(|upload| upload.result.is_err());
         let superseded = uploads.len();
         uploads.append(&mut counting);
-        all.add_pairs(uploads::same_pairs(
+        all.add_manual_pairs(uploads::manual_pairs(
             same,
             &uploads.iter().map(|upload| &*upload.name).collect(),
         )?);
-        if let Some([one, other]) = owners::find_tie(&uploads, superseded, &all) {
+        if let Some([one, other]) = owners::find_unordered_uploads(&uploads, superseded, &all) {
             bail!(
                 "{one} and {other} belong to one student, and nothing says which is later: add \
                  --same EARLIER LATER"
             );
         }
         all.store_uploads(uploads);
-        all.reject_teams_in_same()?;
+        all.reject_paired_teams()?;
         Ok(Results { shard: None, ..all })
     }
 }
@@ -309,8 +309,8 @@ pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Outputs) -> Result<Exit> 
             || format!("{} is empty: its grader has stopped early", printing::escaped_name(path));
         parts.push((path, Results::load(path)?.with_context(empty)?));
     }
-    let mut results = Results::merged(parts, &files.same, Gradebook::open(files)?)?;
-    data_loss::check_overwrite(files, &results.names(), Scope::Class)?;
+    let mut results = Results::merge_shards(parts, &files.same, Gradebook::open(files)?)?;
+    data_loss::check_overwrite(files, &results.upload_names(), Scope::Class)?;
     let mut writer = report::writer(files);
     report::finish(&mut writer, files, &results)?;
     let inventory = results.exports.last().map(|it| it.submissions.clone()).unwrap_or_default();
@@ -355,7 +355,7 @@ impl Grade {
     }
 
     /// Returns why a test could not run.
-    pub(super) fn problem(&self, test: &TestGrade) -> Option<&String> {
+    pub(super) fn build_problem(&self, test: &TestGrade) -> Option<&String> {
         let hidden = self.hidden_problems.as_ref().filter(|_| test.hidden);
         self.problems.get(&test.tally.package).or_else(|| hidden?.get(&test.tally.package))
     }
@@ -373,7 +373,7 @@ impl TestGrade {
     }
 }
 
-/// The other errors of the grader are faults of the machine.
+/// Any other grader error counts as a host failure.
 impl From<Error> for Fault {
     fn from(error: Error) -> Self {
         Fault::Machine(format!("{error:#}"))
@@ -393,7 +393,7 @@ impl fmt::Display for Fault {
 mod tests {
     use super::*;
 
-    fn results(shard: &str, names: &[&str]) -> Results {
+    fn shard_results(shard: &str, names: &[&str]) -> Results {
         let grade = |name: &&str| Grade {
             name: (*name).to_owned(),
             digest: "1".into(),
@@ -409,25 +409,25 @@ mod tests {
     #[test]
     fn a_merge_needs_each_shard_once_with_the_same_options() {
         let path = PathBuf::from("a.json");
-        let merged = |parts: Vec<Results>| {
-            Results::merged(parts.into_iter().map(|part| (&path, part)).collect(), &[], None)
+        let merge_shards = |parts: Vec<Results>| {
+            Results::merge_shards(parts.into_iter().map(|part| (&path, part)).collect(), &[], None)
         };
-        let first = || results("1/2", &["a", "c"]);
-        let all = merged(vec![results("2/2", &["b"]), first()]).unwrap();
+        let first = || shard_results("1/2", &["a", "c"]);
+        let all = merge_shards(vec![shard_results("2/2", &["b"]), first()]).unwrap();
         assert_eq!(
             Vec::from_iter(all.submissions.iter().map(|grade| &grade.name)),
             ["a", "b", "c"]
         );
         for (second, error) in [
             (first(), "the results of --shard 2/2 are missing"),
-            (results("2/2", &["c"]), "c is in a.json and in an earlier file"),
+            (shard_results("2/2", &["c"]), "c is in a.json and in an earlier file"),
             (
-                Results { setup: "other".into(), ..results("2/2", &[]) },
+                Results { setup: "other".into(), ..shard_results("2/2", &[]) },
                 "different tests or options",
             ),
         ] {
             assert!(
-                merged(vec![first(), second]).unwrap_err().to_string().contains(error),
+                merge_shards(vec![first(), second]).unwrap_err().to_string().contains(error),
                 "{error}"
             );
         }
@@ -435,28 +435,28 @@ mod tests {
 
     #[test]
     fn a_student_who_has_moved_to_another_shard_has_one_row_and_both_grades() {
-        let mut first = results("1/2", &[]);
+        let mut first = shard_results("1/2", &[]);
         first.in_other_shards.insert("moved".into());
-        first.resume(results("1/2", &["a", "moved"])).unwrap();
-        let mut second = results("2/2", &["moved"]);
+        first.resume(shard_results("1/2", &["a", "moved"])).unwrap();
+        let mut second = shard_results("2/2", &["moved"]);
         second.submissions[0].points = 5.0;
         let path = PathBuf::from("a.json");
         let first = Results { in_other_shards: BTreeSet::new(), ..first };
-        let all = Results::merged(vec![(&path, second), (&path, first)], &[], None).unwrap();
+        let all = Results::merge_shards(vec![(&path, second), (&path, first)], &[], None).unwrap();
         assert_eq!((all.grade("moved").unwrap().points, all.superseded.len()), (5.0, 1));
     }
 
     fn merge_files(files: [Results; 2], same: &[&str]) -> Result<Results> {
         let path = PathBuf::from("a.json");
         let same = Vec::from_iter(same.iter().map(|name| (*name).to_owned()));
-        Results::merged(files.map(|part| (&path, part)).into(), &same, None)
+        Results::merge_shards(files.map(|part| (&path, part)).into(), &same, None)
     }
 
     #[test]
-    fn the_order_of_the_files_decides_nothing() {
+    fn merging_ignores_file_order() {
         let [a, b] = ["Doe_7_assignsubmission_file_a", "Doe_7_assignsubmission_file_b"];
         for names in [[a, b], [b, a]] {
-            let files = || names.map(|name| results("1/1", &[name]));
+            let files = || names.map(|name| shard_results("1/1", &[name]));
             let error = merge_files(files(), &[]).unwrap_err().to_string();
             assert!(error.contains(a) && error.contains(b) && error.contains("--same"), "{error}");
             let all = merge_files(files(), &[b, a]).unwrap();
@@ -465,16 +465,16 @@ mod tests {
             let mut files = files();
             let damaged = files.iter_mut().find(|part| part.grade(b).is_some()).unwrap();
             damaged.submissions.clear();
-            damaged.set(b, Err(Fault::Packing("it is damaged".into())));
+            damaged.set_result(b, Err(Fault::Packing("it is damaged".into())));
             assert_eq!(Vec::from_iter(merge_files(files, &[]).unwrap().rows().into_keys()), [a, b]);
         }
     }
 
     #[test]
-    fn a_team_is_not_one_student() {
+    fn the_same_flag_rejects_team_uploads() {
         let [team, mail] = ["A, B (submission_9)", "b-by-mail"];
         for same in [[team, mail], [mail, team]] {
-            let mut files = [team, mail].map(|name| results("1/1", &[name]));
+            let mut files = [team, mail].map(|name| shard_results("1/1", &[name]));
             let student = |name: &str| Student { name: Some(name.into()), ..Student::default() };
             files[0].students.insert(team.into(), vec![student("A"), student("B")]);
             let error = merge_files(files, &same).unwrap_err().to_string();
@@ -484,7 +484,7 @@ mod tests {
 
     #[test]
     fn results_of_other_tests_are_not_resumed() {
-        let other = Results { setup: "other".into(), ..results("1/1", &[]) };
-        assert!(results("1/1", &[]).resume(other).is_err());
+        let other = Results { setup: "other".into(), ..shard_results("1/1", &[]) };
+        assert!(shard_results("1/1", &[]).resume(other).is_err());
     }
 }

@@ -68,17 +68,16 @@ impl Field {
 }
 
 /// A normalized cell.
-type Key = (Field, String);
+type IndexKey = (Field, String);
 
 #[derive(Debug)]
 pub(super) struct Roster {
     pub(super) table: Table,
-    /// The rows that are students.
-    pub(super) students: BTreeSet<usize>,
+    pub(super) student_rows: BTreeSet<usize>,
     /// Canvas's row with the maximum of each column.
-    pub(super) points_possible: Option<usize>,
+    pub(super) max_points_row: Option<usize>,
     fields: Vec<Option<Field>>,
-    index: BTreeMap<Key, BTreeSet<usize>>,
+    index: BTreeMap<IndexKey, BTreeSet<usize>>,
 }
 
 /// The rows that match one submitter of an upload.
@@ -118,18 +117,18 @@ impl Roster {
             .context("it needs to be a CSV file with a heading such as ID, Email or File")?;
         let mut fields = Vec::from_iter(table.headings().iter().map(|it| Field::from_heading(it)));
         let body = table.header + 1..table.rows.len();
-        let points_possible = body
+        let max_points_row = body
             .clone()
             .find(|row| table.rows[*row].iter().any(|it| normalize(it) == "pointspossible"));
         let has_sis_id =
             table.headings().iter().any(|it| matches!(&*normalize(it), "sisuserid" | "sisloginid"));
-        if (points_possible.is_some() || has_sis_id)
+        if (max_points_row.is_some() || has_sis_id)
             && let Some(column) = table.headings().iter().position(|it| normalize(it) == "id")
         {
             fields[column] = Some(Field::CanvasId);
         }
         let mut index: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
-        for row in body.filter(|row| Some(*row) != points_possible) {
+        for row in body.filter(|row| Some(*row) != max_points_row) {
             for (field, cell) in fields.iter().zip(&table.rows[row]) {
                 if let Some(field) = *field
                     && !cell.trim().is_empty()
@@ -138,9 +137,9 @@ impl Roster {
                 }
             }
         }
-        let students = BTreeSet::from_iter(index.values().flatten().copied());
-        ensure!(!students.is_empty(), "it has no students");
-        Ok(Roster { table, students, points_possible, fields, index })
+        let student_rows = BTreeSet::from_iter(index.values().flatten().copied());
+        ensure!(!student_rows.is_empty(), "it has no students");
+        Ok(Roster { table, student_rows, max_points_row, fields, index })
     }
 
     /// Returns the name and the first id of a student, for messages.
@@ -155,7 +154,7 @@ impl Roster {
     pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
         match self.cells(row, Field::Team)[..] {
             [team] if !NO_TEAM_VALUES.contains(&&*team.to_lowercase()) => {
-                let mut rows = self.find(&[Field::Team], team);
+                let mut rows = self.lookup(&[Field::Team], team);
                 // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
                 rows.retain(|it| {
                     self.cells(*it, Field::Team).concat().to_lowercase() == team.to_lowercase()
@@ -168,10 +167,11 @@ impl Roster {
 
     /// Returns the owner of each upload, or of each of its submitters on Gradescope.
     pub(super) fn owners(&self, uploads: &[Upload]) -> Vec<Vec<Owner>> {
-        let sources =
-            Vec::from_iter(uploads.iter().map(|it| downloads::origin(&it.name, &it.students)));
+        let sources = Vec::from_iter(
+            uploads.iter().map(|it| downloads::platform_and_owner(&it.name, &it.students)),
+        );
         let attempts = sources.iter().flatten().filter(|it| it.0 == Platform::Blackboard);
-        let title = longest_title(&Vec::from_iter(attempts.map(|it| &*it.1)));
+        let title = common_title_len(&Vec::from_iter(attempts.map(|it| &*it.1)));
         let shared_ids = shared_ids(uploads);
         let assignment = self.github_assignment(uploads);
         let mut owners = Vec::new();
@@ -206,15 +206,16 @@ impl Roster {
 
     fn match_file(&self, name: &str) -> Owner {
         let stem = downloads::archive_stem(name).unwrap_or(name);
-        let mut rows = self.find(&[Field::Name], stem);
+        let mut rows = self.lookup(&[Field::Name], stem);
         // A first or a last name alone identifies nobody.
         rows.retain(|row| self.cells(*row, Field::Name).len() == 1);
-        rows.extend(self.find(&Field::IDS, stem));
-        match (self.team(Field::File, name), rows.first()) {
-            (Owner::Missing, None) => self.team_or_group(stem),
+        rows.extend(self.lookup(&Field::IDS, stem));
+        match (self.match_team(Field::File, name), rows.first()) {
+            (Owner::Missing, None) => self.match_team_or_group(stem),
             (Owner::Missing, Some(&row)) => {
                 // A team may be named after one of its members.
-                let others = &self.find(&[Field::Group, Field::Team], stem) - &self.teammates(row);
+                let others =
+                    &self.lookup(&[Field::Group, Field::Team], stem) - &self.teammates(row);
                 Owner::from_rows(&rows | &others, None)
             }
             (team, _) => team,
@@ -224,11 +225,11 @@ impl Roster {
     /// A file name may have Canvas's form by chance, so in a plain roster the name must agree too.
     fn match_canvas(&self, id: &str, file: &str) -> Owner {
         if self.fields.contains(&Some(Field::CanvasId)) {
-            return Owner::from_rows(self.find(&[Field::CanvasId], id), Some(Platform::Canvas));
+            return Owner::from_rows(self.lookup(&[Field::CanvasId], id), Some(Platform::Canvas));
         }
         let name =
             normalize(&CanvasFile::parse(file).and_then(|it| it.student.name).unwrap_or_default());
-        let rows = self.find(&[Field::Id], id);
+        let rows = self.lookup(&[Field::Id], id);
         let mut confirmed = rows.clone();
         confirmed.retain(|&row| {
             let others = [Field::Id, Field::Email].map(|field| self.cells(row, field)).concat();
@@ -273,10 +274,10 @@ impl Roster {
     /// A repository is named `ASSIGNMENT-LOGIN` or `ASSIGNMENT-GROUP`, plus `-1` if that was taken.
     fn match_github(&self, assignment: &str, repository: &str) -> Owner {
         let Some(name) = repository.strip_prefix(assignment) else { return Owner::Missing };
-        let rows = self.find(&[Field::GitHubLogin], name);
+        let rows = self.lookup(&[Field::GitHubLogin], name);
         let mut members = BTreeSet::new();
         let mut groups = BTreeSet::new();
-        for &row in &self.students {
+        for &row in &self.student_rows {
             for group in [Field::Group, Field::Team].map(|field| self.cells(row, field)).concat() {
                 if slug(group) == slug(name) {
                     members.insert(row);
@@ -296,16 +297,16 @@ impl Roster {
     }
 
     /// Both parts of `TITLE_USER` may contain underscores.
-    fn match_blackboard(&self, prefix: &str, longest_title: usize) -> Owner {
+    fn match_blackboard(&self, prefix: &str, common_title_len: usize) -> Owner {
         let titles = self.table.headings().iter().filter_map(|it| Some(it.split_once(" [")?.0));
         let known = titles.filter(|it| prefix.starts_with(&format!("{it}_"))).map(str::len).max();
         let ends =
-            prefix.match_indices('_').filter(|(at, _)| *at <= known.unwrap_or(longest_title));
+            prefix.match_indices('_').filter(|(at, _)| *at <= known.unwrap_or(common_title_len));
         let users = ends.map(|(at, _)| &prefix[at + 1..]);
         let rows = BTreeSet::from_iter(
-            users.clone().flat_map(|it| self.find(&[Field::Id, Field::Email], it)),
+            users.clone().flat_map(|it| self.lookup(&[Field::Id, Field::Email], it)),
         );
-        let mut teams = Vec::from_iter(users.map(|name| self.team(Field::Team, name)));
+        let mut teams = Vec::from_iter(users.map(|name| self.match_team(Field::Team, name)));
         teams.retain(|team| !matches!(team, Owner::Missing));
         match &teams[..] {
             [Owner::Team(team, _)] if rows.is_empty() => {
@@ -319,14 +320,14 @@ impl Roster {
     fn match_gradescope(
         &self,
         Student { name, id, email, .. }: &Student,
-        shared_ids: &BTreeSet<Key>,
+        shared_ids: &BTreeSet<IndexKey>,
     ) -> Owner {
         let [name, id, email] = [name, id, email].map(|it| it.as_deref().unwrap_or_default());
-        let mut rows = self.find(&[Field::Email, Field::Id], email);
+        let mut rows = self.lookup(&[Field::Email, Field::Id], email);
         if rows.is_empty() {
-            rows = self.find(&[Field::Id], id);
+            rows = self.lookup(&[Field::Id], id);
             let agrees = |row: &usize| {
-                let [own, typed] = [&*self.name(*row), name].map(words);
+                let [own, typed] = [&*self.name(*row), name].map(name_words);
                 if !own.is_empty() {
                     let is_part = own.is_subset(&typed) || typed.is_subset(&own);
                     return own == typed || is_part && own.len().min(typed.len()) >= 2;
@@ -344,7 +345,7 @@ impl Roster {
     /// A group's number may equal that of a participant, so the name must agree too.
     fn match_moodle(&self, prefix: &str) -> Owner {
         let (name, number) = prefix.rsplit_once('_').unwrap_or((prefix, ""));
-        let mut rows = self.find(&[Field::Id], &format!("Participant {number}"));
+        let mut rows = self.lookup(&[Field::Id], &format!("Participant {number}"));
         if self.fields.iter().any(|it| matches!(it, Some(Field::Group | Field::Team))) {
             // Older versions give each member a copy, named `GROUP-STUDENT`.
             rows.retain(|row| {
@@ -357,29 +358,29 @@ impl Roster {
         } else {
             // Names change, so one common word is enough.
             rows.retain(|row| {
-                let own = words(&self.name(*row));
-                name == "Participant" || own.is_empty() || !own.is_disjoint(&words(name))
+                let own = name_words(&self.name(*row));
+                name == "Participant" || own.is_empty() || !own.is_disjoint(&name_words(name))
             });
         }
-        match self.team_or_group(name) {
+        match self.match_team_or_group(name) {
             Owner::Missing => Owner::from_rows(rows, None),
             team => team,
         }
     }
 
-    fn team_or_group(&self, name: &str) -> Owner {
-        let [team, group] = [Field::Team, Field::Group].map(|field| self.find(&[field], name));
+    fn match_team_or_group(&self, name: &str) -> Owner {
+        let [team, group] = [Field::Team, Field::Group].map(|field| self.lookup(&[field], name));
         if team.is_empty() {
-            self.team(Field::Group, name)
+            self.match_team(Field::Group, name)
         } else if group.is_empty() || group == team {
-            self.team(Field::Team, name)
+            self.match_team(Field::Team, name)
         } else {
             Owner::Uncertain(&team | &group)
         }
     }
 
-    fn team(&self, field: Field, name: &str) -> Owner {
-        let rows = self.find(&[field], name);
+    fn match_team(&self, field: Field, name: &str) -> Owner {
+        let rows = self.lookup(&[field], name);
         let spellings = BTreeSet::from_iter(rows.iter().map(|row| self.cells(*row, field)));
         if spellings.len() == 1 { Owner::Team(rows, None) } else { Owner::from_rows(rows, None) }
     }
@@ -388,7 +389,7 @@ impl Roster {
         self.cells(row, Field::Name).join(" ")
     }
 
-    fn find(&self, fields: &[Field], text: &str) -> BTreeSet<usize> {
+    fn lookup(&self, fields: &[Field], text: &str) -> BTreeSet<usize> {
         fields
             .iter()
             .filter_map(|field| self.index.get(&index_key(*field, text)))
@@ -403,13 +404,13 @@ impl Roster {
     }
 }
 
-fn words(name: &str) -> BTreeSet<String> {
+fn name_words(name: &str) -> BTreeSet<String> {
     name.split([' ', ',', '_']).map(normalize).filter(|word| !word.is_empty()).collect()
 }
 
 /// Returns whether a name from Canvas, which joins and reorders the words, fits a person.
 fn is_canvas_name(joined: &str, person: &str) -> bool {
-    let mut common = words(person);
+    let mut common = name_words(person);
     common.retain(|word| word.len() > 1 && joined.contains(word));
     let person = normalize(person);
     common.len() >= 2 || person.len() == joined.len() && person.repeat(2).contains(joined)
@@ -424,7 +425,7 @@ fn slug(name: &str) -> Vec<String> {
 }
 
 /// Returns the ids that submitters with different names and addresses have typed.
-fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
+fn shared_ids(uploads: &[Upload]) -> BTreeSet<IndexKey> {
     let mut first_users = BTreeMap::new();
     let mut shared = BTreeSet::new();
     for student in uploads.iter().flat_map(|upload| &upload.students) {
@@ -438,7 +439,7 @@ fn shared_ids(uploads: &[Upload]) -> BTreeSet<Key> {
 }
 
 /// Removes what a spreadsheet or a platform may change in a value.
-fn index_key(field: Field, text: &str) -> Key {
+fn index_key(field: Field, text: &str) -> IndexKey {
     let text = text.trim().to_lowercase();
     let text = match field {
         Field::File => downloads::archive_stem(&text).unwrap_or(&text).to_owned(),
@@ -452,8 +453,8 @@ fn index_key(field: Field, text: &str) -> Key {
     (field, text)
 }
 
-/// Returns the greatest length of the title with which all names from Blackboard begin.
-fn longest_title(names: &[&str]) -> usize {
+/// Returns the length of the longest assignment title that prefixes all Blackboard names.
+fn common_title_len(names: &[&str]) -> usize {
     let first = names.first().unwrap_or(&"");
     let mut ends = first.rmatch_indices('_').map(|(at, _)| at);
     ends.find(|at| names.iter().all(|name| name.starts_with(&first[..=*at]))).unwrap_or(usize::MAX)

@@ -39,7 +39,7 @@ pub(super) struct Matches<'a> {
 
 impl<'a> Matches<'a> {
     pub(super) fn new(roster: &'a Roster, uploads: &'a [Upload], results: &Results) -> Self {
-        let successors = owners::successors(uploads, results);
+        let successors = owners::superseded_by(uploads, results);
         let mut rows = vec![Candidates::default(); roster.table.rows.len()];
         let mut unowned = BTreeMap::new();
         for (at, owners) in roster.owners(uploads).into_iter().enumerate() {
@@ -48,9 +48,10 @@ impl<'a> Matches<'a> {
                 while let [Some(later)] = successors[latest][..] {
                     latest = later;
                 }
-                let is_removed = latest == at && owners::is_removed(&uploads[at], member, results);
+                let has_left_team =
+                    latest == at && owners::has_left_team(&uploads[at], member, results);
                 match owner {
-                    Owner::Student(row, _) if is_removed => rows[row].removed_from = Some(at),
+                    Owner::Student(row, _) if has_left_team => rows[row].removed_from = Some(at),
                     Owner::Student(row, _) => _ = rows[row].own.insert(latest),
                     Owner::Team(members, _) => {
                         for &row in &members {
@@ -59,7 +60,7 @@ impl<'a> Matches<'a> {
                             set.insert(latest);
                         }
                     }
-                    _ if latest != at || is_removed => {}
+                    _ if latest != at || has_left_team => {}
                     Owner::Missing => _ = unowned.insert((at, member), BTreeSet::new()),
                     Owner::Uncertain(possible) => _ = unowned.insert((at, member), possible),
                 }
@@ -75,7 +76,7 @@ impl<'a> Matches<'a> {
         for ((at, member), possible) in unowned {
             let labels = Vec::from_iter(possible.iter().map(|row| roster.label(*row)));
             let whom = if labels.len() > 1 { &labels.join(" and also ") } else { "nobody" };
-            let who = uploads[at].member(member).unwrap_or("its owner");
+            let who = uploads[at].member_name(member).unwrap_or("its owner");
             let upload = uploads[at].label();
             unmatched.push(format!("warning: {upload}: {who} matches {whom} in the roster"));
             for row in possible {

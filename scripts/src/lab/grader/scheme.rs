@@ -47,7 +47,7 @@ pub(super) struct PlannedTest {
 }
 
 impl<'a> Scheme<'a> {
-    /// Returns whether servers are processes in the runs in real time.
+    /// Returns whether real-time runs start each server as a process.
     pub(super) fn has_processes(&self) -> bool {
         self.rules.processes
     }
@@ -172,7 +172,7 @@ impl<'a> Scheme<'a> {
     }
 
     /// Returns whether no further run can give a test points.
-    pub(super) fn cannot_score(&self, planned: &PlannedTest, tally: &Tally) -> bool {
+    pub(super) fn has_lost_all_points(&self, planned: &PlannedTest, tally: &Tally) -> bool {
         let Tally { runs, failed, .. } = *tally;
         let is_hopeless = failed == runs && runs >= MAX_INITIAL_FAILURES;
         failed > 0
@@ -208,8 +208,8 @@ impl<'a> Scheme<'a> {
         }
     }
 
-    /// Returns a text that differs if two calls may give different points for the same runs.
-    pub(super) fn description(&self) -> String {
+    /// Serializes the settings that affect how runs are scored.
+    pub(super) fn scoring_fingerprint(&self) -> String {
         let Rubric { fair, processes, .. } = self.rules;
         format!("{:?}", (self.edition.year, &self.secret, self.by_rate, fair, processes))
     }
@@ -226,7 +226,6 @@ fn read_secret(path: &Path) -> Result<String> {
     Ok(text.escape_ascii().to_string())
 }
 
-/// Returns a hash of some texts.
 pub(super) fn digest<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> String {
     let mut hash = Sha256::new();
     for part in parts {
@@ -257,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn torture_tests_join_a_whole_lab() {
+    fn fair_grading_adds_torture_tests_only_for_a_whole_lab() {
         let names =
             ["a::re_election_2A", "a::figure_8_2C", "hidden_a::mine_2B", "t::walk_X", "t::b_X"];
         let tests = names.map(|name| Test::new("raft", name));

@@ -31,18 +31,17 @@ pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, 
 const REAL_TIME_CPU_SECS: u64 = 600;
 
 /// How many times more processes and memory a run may use if its servers are processes.
-const PROCESS_LIMIT_FACTOR: u8 = 4;
+const MULTIPROCESS_LIMIT_FACTOR: u8 = 4;
 
 /// The time limit for a run on the wall clock. It ends a run that only waits.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// The number of failures that the results keep for a test.
-const MAX_FAILURES: usize = 3;
+const MAX_STORED_FAILURES: usize = 3;
 
 /// The number of bytes at the end of a run's output that a student's report has.
 const MAX_DIAGNOSIS_BYTES: u64 = 4 << 10;
 
-/// The note on a grade with fewer runs than the scheme has.
+/// The note on a grade that is based on fewer runs than planned.
 pub(super) const TIME_LIMIT_NOTE: &str = "the time limit has ended the runs early";
 
 /// The state that the grader shares among all submissions.
@@ -57,13 +56,13 @@ pub(super) struct Grader<'a> {
     pub(super) deadline: Option<Instant>,
 }
 
-/// The runs of one submission. An error is a fault of the machine.
+/// The runs of one submission. Its methods return `Err` only for host failures.
 pub(super) struct Session<'a> {
     grader: &'a Grader<'a>,
-    built: &'a Artifacts,
+    artifacts: &'a Artifacts,
     tests: Vec<(&'a PlannedTest, Mutex<TestGrade>)>,
     /// Whether the seeds are those of the scheme, and not 1, 2, 3 and so on.
-    is_student: bool,
+    uses_scheme_seeds: bool,
 }
 
 /// A finished run, and the end of its output.
@@ -77,9 +76,9 @@ struct Attempt {
 impl<'a> Session<'a> {
     pub(super) fn new(
         grader: &'a Grader<'a>,
-        built: &'a Artifacts,
+        artifacts: &'a Artifacts,
         plan: &[&'a PlannedTest],
-        is_student: bool,
+        uses_scheme_seeds: bool,
     ) -> Self {
         let graded = |&planned: &&'a PlannedTest| {
             let PlannedTest { test, points: of, .. } = planned;
@@ -91,7 +90,7 @@ impl<'a> Session<'a> {
                 Mutex::new(TestGrade { of: *of, part, hidden, tally, ..TestGrade::default() }),
             )
         };
-        Session { grader, built, tests: plan.iter().map(graded).collect(), is_student }
+        Session { grader, artifacts, tests: plan.iter().map(graded).collect(), uses_scheme_seeds }
     }
 
     /// Makes the simulated runs, on all cores. The tests take turns, so that all of them have some
@@ -145,7 +144,7 @@ impl<'a> Session<'a> {
     }
 
     fn runnable_tests(&self) -> impl Iterator<Item = &(&'a PlannedTest, Mutex<TestGrade>)> {
-        let problems = &self.built.problems;
+        let problems = &self.artifacts.problems;
         self.tests.iter().filter(|(planned, _)| !problems.contains_key(&planned.test.package))
     }
 
@@ -157,7 +156,7 @@ impl<'a> Session<'a> {
         runner.sandbox = Some(Sandbox {
             limits: Limits { cpu, ..sandbox.limits },
             is_low_priority: is_simulation,
-            readable: vec![builder.bind_mount(self.built)],
+            readable: vec![builder.bind_mount(self.artifacts)],
             ..sandbox.clone()
         });
         Ok(runner)
@@ -167,13 +166,13 @@ impl<'a> Session<'a> {
         let mut runner = self.runner(Clock::Real, false)?;
         runner.has_processes = true;
         if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
-            limits.processes *= usize::from(PROCESS_LIMIT_FACTOR);
-            limits.memory *= u64::from(PROCESS_LIMIT_FACTOR);
+            limits.processes *= usize::from(MULTIPROCESS_LIMIT_FACTOR);
+            limits.memory *= u64::from(MULTIPROCESS_LIMIT_FACTOR);
         }
         Ok(runner)
     }
 
-    /// Makes a run, unless the test has lost its points. Returns whether to try another seed.
+    /// Runs the test, unless it can no longer score. Returns whether to try another seed.
     fn run(
         &self,
         runner: &Runner,
@@ -182,11 +181,11 @@ impl<'a> Session<'a> {
     ) -> Result<bool> {
         let Grader { builder, scheme, machine, stop, .. } = self.grader;
         let graded = &mut *graded.lock().expect("no run panics");
-        if scheme.cannot_score(planned, &graded.tally) || stop.requested() {
+        if scheme.has_lost_all_points(planned, &graded.tally) || stop.requested() {
             return Ok(false);
         }
-        let test = builder.relocate(self.built, &planned.test);
-        let seed = if self.is_student { scheme.seed(&test, number) } else { number };
+        let test = builder.relocate_test(self.artifacts, &planned.test);
+        let seed = if self.uses_scheme_seeds { scheme.seed(&test, number) } else { number };
         let (first, was_busy) = machine.run_shared(|| run_once(runner, &test, seed));
         let Some(mut last) = first? else { return Ok(false) };
         let is_real = runner.clock == Clock::Real || starts_processes(&test);
@@ -210,7 +209,7 @@ impl<'a> Session<'a> {
         // The results must not give the secret seeds away.
         graded.tally.seeds = Default::default();
         if let Some(failure) =
-            run.failure.as_mut().filter(|_| graded.tally.failures.len() < MAX_FAILURES)
+            run.failure.as_mut().filter(|_| graded.tally.failures.len() < MAX_STORED_FAILURES)
         {
             if failure.message.contains("No space left on device") {
                 let limit = format!("the limit for files is {} MiB: ", LIMITS.files);
@@ -230,19 +229,19 @@ impl<'a> Session<'a> {
 
 impl Attempt {
     /// Returns the first line of the message, if the run has failed with such a finding.
-    fn failure_if(&self, is_wanted: impl Fn(&Finding) -> bool) -> Option<&str> {
+    fn failure_headline_if(&self, is_wanted: impl Fn(&Finding) -> bool) -> Option<&str> {
         let failure = self.run.failure.as_ref().filter(|it| is_wanted(&it.finding))?;
         Some(failure.message.lines().next().unwrap_or_default())
     }
 
     /// Returns the message of a failure that the machine has caused.
     fn host_failure(&self) -> Option<&str> {
-        self.failure_if(|finding| finding.kind == FailureKind::Shortage)
+        self.failure_headline_if(|finding| finding.kind == FailureKind::Shortage)
     }
 
     /// Returns the message of a failure that other work on the machine may have caused.
     fn retry_reason(&self, was_disturbed: bool) -> Option<&str> {
-        self.failure_if(|finding| match finding.kind {
+        self.failure_headline_if(|finding| match finding.kind {
             FailureKind::Shortage | FailureKind::TimedOut => true,
             FailureKind::Todo | FailureKind::Forged => false,
             // Load never explains a safety violation.
@@ -251,7 +250,7 @@ impl Attempt {
     }
 }
 
-/// Returns a variable of the runs. They get none from the environment.
+/// Looks up an environment variable of the runs, which inherit none from the grader.
 fn run_env_var(name: &str) -> Option<String> {
     let (only, value) = NO_STATE_CHECKS;
     (name == only).then(|| value.to_owned())
@@ -291,7 +290,7 @@ mod tests {
     use crate::runner::Failure;
     use FailureKind::*;
 
-    fn is_repeated(finding: Finding, was_disturbed: bool) -> bool {
+    fn is_retried(finding: Finding, was_disturbed: bool) -> bool {
         let failure = Some(Failure { message: "it fails".into(), place: None, finding });
         let run = Run { seed: 1, seconds: None, measured: None, failure };
         let ended =
@@ -301,16 +300,16 @@ mod tests {
     }
 
     #[test]
-    fn load_excuses_a_late_result_but_not_a_wrong_one() {
+    fn host_load_retries_timing_failures_but_not_safety_failures() {
         for kind in [WrongHistory, WrongResult, Disagreement, Violation, Panic, Forged, Todo] {
-            assert!(!is_repeated(Finding::new(kind), true), "{kind:?}");
+            assert!(!is_retried(Finding::new(kind), true), "{kind:?}");
         }
         for kind in [NoProgress, TooCostly, TimeLimit, OutlivesKill] {
-            assert!(is_repeated(Finding::new(kind), true), "{kind:?}");
-            assert!(!is_repeated(Finding::new(kind), false), "{kind:?}");
+            assert!(is_retried(Finding::new(kind), true), "{kind:?}");
+            assert!(!is_retried(Finding::new(kind), false), "{kind:?}");
         }
         let terms_differ = Finding::new(Disagreement).timed(&true);
-        assert!(is_repeated(terms_differ.clone(), true));
-        assert!(!is_repeated(terms_differ, false));
+        assert!(is_retried(terms_differ.clone(), true));
+        assert!(!is_retried(terms_differ, false));
     }
 }

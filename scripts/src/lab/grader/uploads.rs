@@ -35,14 +35,14 @@ enum OutcomeDef {
 }
 
 impl Results {
-    /// Returns the names of all uploads, also of those that do not count.
-    pub(super) fn names(&self) -> BTreeSet<&str> {
+    /// Includes the superseded uploads.
+    pub(super) fn upload_names(&self) -> BTreeSet<&str> {
         let superseded = self.superseded.iter().map(|upload| &*upload.name);
         superseded.chain(self.rows().into_keys()).collect()
     }
 
     /// Returns the latest result with a name, whether it counts or not.
-    pub(super) fn latest(&self, name: &str) -> Option<Row<'_>> {
+    pub(super) fn latest_result(&self, name: &str) -> Option<Row<'_>> {
         if let Some(fault) = self.not_graded.get(name) {
             return Some(Err(fault));
         }
@@ -52,7 +52,7 @@ impl Results {
 
     /// Returns whether an upload with this name waits for the grader.
     pub(super) fn is_pending(&self, name: &str) -> bool {
-        matches!(self.latest(name), Some(Err(Fault::Pending)))
+        matches!(self.latest_result(name), Some(Err(Fault::Pending)))
     }
 
     /// Makes an export the latest one, unless it is known.
@@ -61,7 +61,7 @@ impl Results {
     }
 
     /// Returns the index of the last export that has an upload.
-    pub(super) fn export_of(&self, name: &str) -> Option<usize> {
+    pub(super) fn last_export_with(&self, name: &str) -> Option<usize> {
         self.exports.iter().rposition(|export| export.submissions.contains_key(name))
     }
 
@@ -83,7 +83,7 @@ impl Results {
             if at == uploads.len() {
                 uploads.push(Upload::new(&entry.name, Err(Fault::Pending)));
             }
-            if let Some(export) = self.export_of(&entry.name) {
+            if let Some(export) = self.last_export_with(&entry.name) {
                 uploads[at].students.clone_from(&self.exports[export].submissions[&entry.name]);
             } else if !entry.students.is_empty() {
                 uploads[at].students.clone_from(&entry.students);
@@ -93,8 +93,8 @@ impl Results {
     }
 
     /// Returns the names of the added entries for which later code with the same name counts.
-    pub(super) fn outdated<'a>(&self, entries: &'a [Entry]) -> Vec<&'a str> {
-        let is_outdated = |entry: &&Entry| match self.latest(&entry.name) {
+    pub(super) fn outdated_entries<'a>(&self, entries: &'a [Entry]) -> Vec<&'a str> {
+        let is_outdated = |entry: &&Entry| match self.latest_result(&entry.name) {
             Some(Ok(grade)) => entry.digest().as_ref() != Some(&grade.digest),
             _ => false,
         };
@@ -112,7 +112,7 @@ impl Results {
     }
 
     /// Sets the result of a submission that has no grade yet.
-    pub(super) fn set(&mut self, name: &str, result: Outcome) {
+    pub(super) fn set_result(&mut self, name: &str, result: Outcome) {
         let mut uploads = self.take_uploads();
         let mut new = Upload::new(name, result);
         if let Some(at) = uploads.iter().rposition(|it| it.name == name && it.result.is_err()) {
@@ -122,7 +122,7 @@ impl Results {
         self.store_uploads(uploads);
     }
 
-    /// Takes out all uploads. Of those that belong to one student, the latest is the last.
+    /// Removes and returns all uploads. Each student's latest upload comes last.
     pub(super) fn take_uploads(&mut self) -> Vec<Upload> {
         let mut uploads = take(&mut self.superseded);
         let students = take(&mut self.students);
@@ -130,7 +130,8 @@ impl Results {
         let faults = take(&mut self.not_graded).into_iter().map(|(name, it)| (name, Err(it)));
         for (name, result) in grades.chain(faults) {
             // An export also has the members for whom the upload no longer counts.
-            let teams = self.export_of(&name).map_or(&students, |at| &self.exports[at].submissions);
+            let teams =
+                self.last_export_with(&name).map_or(&students, |at| &self.exports[at].submissions);
             let students = teams.get(&name).cloned().unwrap_or_default();
             uploads.push(Upload { name, students, replaced_by: None, result });
         }
@@ -139,13 +140,14 @@ impl Results {
 
     /// Puts each upload back, among those that count or among the superseded ones.
     pub(super) fn store_uploads(&mut self, uploads: Vec<Upload>) {
-        let successors = owners::successors(&uploads, self);
+        let successors = owners::superseded_by(&uploads, self);
         let names = Vec::from_iter(uploads.iter().map(|upload| upload.name.clone()));
         for (mut upload, successors) in uploads.into_iter().zip(successors) {
             // A member of a team may have left it, or have handed in again with others.
             let mut members = Vec::from_iter(0..successors.len());
-            members
-                .retain(|&at| successors[at].is_none() && !owners::is_removed(&upload, at, self));
+            members.retain(|&at| {
+                successors[at].is_none() && !owners::has_left_team(&upload, at, self)
+            });
             if members.is_empty() || self.in_other_shards.contains(&upload.name) {
                 upload.replaced_by =
                     successors.iter().flatten().next_back().map(|at| names[*at].clone());
@@ -181,9 +183,9 @@ impl Results {
                 ));
             }
         }
-        for (upload, successors) in uploads.iter().zip(owners::successors(uploads, self)) {
+        for (upload, successors) in uploads.iter().zip(owners::superseded_by(uploads, self)) {
             for (member, successor) in successors.into_iter().enumerate() {
-                if successor.is_none() && owners::is_removed(upload, member, self) {
+                if successor.is_none() && owners::has_left_team(upload, member, self) {
                     warnings.push(format!(
                         "{} does not count for {}, whom the newest export lacks",
                         upload.label(),
@@ -194,8 +196,8 @@ impl Results {
                 if later.name != upload.name
                     && (is_current(&upload.name) || is_current(&later.name))
                 {
-                    let who = upload.member(member).unwrap_or("its student");
-                    let reason = match self.export_of(&later.name) {
+                    let who = upload.member_name(member).unwrap_or("its student");
+                    let reason = match self.last_export_with(&later.name) {
                         Some(_) => format!("in a newer export, {who} has {}", later.label()),
                         None => format!("{} is a later upload of {who}", later.name),
                     };
@@ -207,7 +209,7 @@ impl Results {
     }
 
     /// Returns an error if `--same` names a team, whose other members would lose their grade.
-    pub(super) fn reject_teams_in_same(&self) -> Result<()> {
+    pub(super) fn reject_paired_teams(&self) -> Result<()> {
         let superseded = self.superseded.iter().map(|upload| (&upload.name, &upload.students));
         for (name, team) in superseded.chain(&self.students) {
             if team.len() > 1 && self.same.as_flattened().contains(name) {
@@ -218,8 +220,8 @@ impl Results {
     }
 
     /// Returns an error if other code would replace a grade whose name does not say whose it is.
-    pub(super) fn reject_anonymous(&self, entries: &[Entry]) -> Result<()> {
-        for entry in entries.iter().filter(|entry| submit::is_default_name(&entry.name)) {
+    pub(super) fn reject_unnamed_overwrite(&self, entries: &[Entry]) -> Result<()> {
+        for entry in entries.iter().filter(|entry| submit::is_default_archive_name(&entry.name)) {
             if let Some(grade) = self.grade(&entry.name)
                 && entry.digest().as_ref() != Some(&grade.digest)
             {
@@ -249,7 +251,7 @@ impl Upload {
     }
 
     /// Returns the name of a member, if the upload is that of a team.
-    pub(super) fn member(&self, index: usize) -> Option<&str> {
+    pub(super) fn member_name(&self, index: usize) -> Option<&str> {
         (self.students.len() > 1).then(|| self.students[index].label())
     }
 
@@ -260,7 +262,7 @@ impl Upload {
 }
 
 /// Returns the pairs of `--same`, whose names may include an archive's extension.
-pub(super) fn same_pairs(words: &[String], known: &BTreeSet<&str>) -> Result<Vec<[String; 2]>> {
+pub(super) fn manual_pairs(words: &[String], known: &BTreeSet<&str>) -> Result<Vec<[String; 2]>> {
     let mut names = Vec::new();
     for word in words {
         let forms = [word, archive::stem(word).unwrap_or(word)];

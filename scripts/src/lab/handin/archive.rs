@@ -13,8 +13,7 @@ use zip::write::SimpleFileOptions;
 
 const MAX_ENTRIES: usize = 100_000;
 
-/// The largest size in bytes of an archive that must be read from its start to its end: a tar
-/// archive, or the download of a class.
+/// The size limit for archives that must be read in full: tar files and class downloads.
 const MAX_STREAM_BYTES: u64 = 2 << 30;
 
 /// Archive extensions, the longest first.
@@ -31,7 +30,7 @@ pub(in crate::lab) enum Kind {
 /// Returns the contents of a file, or `None` if it has more than this number of bytes.
 pub(in crate::lab) type ReadContents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
 
-/// Gets each entry: its path from the top, its kind and its contents.
+/// Called with the relative path, kind and contents of each entry.
 pub(in crate::lab) type Visitor<'a> =
     &'a mut dyn FnMut(&Path, Kind, ReadContents<'_>) -> io::Result<()>;
 
@@ -51,19 +50,19 @@ pub(in crate::lab) fn walk_folder(
     let (mut pending, mut count) = (vec![PathBuf::new()], 0);
     while let Some(folder) = pending.pop() {
         let entries =
-            fs::read_dir(top.join(&folder)).map_err(|error| with_path(&folder, &error))?;
+            fs::read_dir(top.join(&folder)).map_err(|error| error_with_path(&folder, &error))?;
         let paths = entries.map(|entry| Ok(folder.join(entry?.file_name())));
         let mut paths = paths.collect::<io::Result<Vec<_>>>()?;
         paths.sort();
         prune(&folder, &mut paths);
         count += paths.len();
-        check_count(count)?;
+        check_entry_count(count)?;
         for path in paths {
-            let data =
-                fs::symlink_metadata(top.join(&path)).map_err(|error| with_path(&path, &error))?;
+            let data = fs::symlink_metadata(top.join(&path))
+                .map_err(|error| error_with_path(&path, &error))?;
             let kind = entry_kind(data.is_dir(), data.is_file());
             let mut contents = |limit| read_limited(File::open(top.join(&path))?, limit);
-            visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
+            visit(&path, kind, &mut contents).map_err(|error| error_with_path(&path, &error))?;
             pending.extend(data.is_dir().then_some(path));
         }
     }
@@ -105,7 +104,7 @@ pub(in crate::lab) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Resul
 
 fn walk_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut archive = zip::ZipArchive::new(file)?;
-    check_count(archive.len())?;
+    check_entry_count(archive.len())?;
     for index in 0..archive.len() {
         let entry = archive.by_index_raw(index)?;
         // Many programs write UTF-8 without saying so. Windows writes an old code page.
@@ -123,7 +122,7 @@ fn walk_zip(file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
             }
             read_limited(archive.by_index(index)?, limit)
         };
-        visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
+        visit(&path, kind, &mut contents).map_err(|error| error_with_path(&path, &error))?;
     }
     Ok(())
 }
@@ -132,12 +131,12 @@ fn walk_tar(stream: impl Read, visit: Visitor<'_>) -> io::Result<()> {
     let mut stream = stream.take(MAX_STREAM_BYTES);
     let mut read = || {
         for (index, entry) in tar::Archive::new(&mut stream).entries()?.enumerate() {
-            check_count(index + 1)?;
+            check_entry_count(index + 1)?;
             let mut entry = entry?;
             let (path, form) = (sanitize_path(&entry.path_bytes())?, entry.header().entry_type());
             let kind = entry_kind(form.is_dir(), form.is_file());
             let mut contents = |limit| read_limited(&mut entry, limit);
-            visit(&path, kind, &mut contents).map_err(|error| with_path(&path, &error))?;
+            visit(&path, kind, &mut contents).map_err(|error| error_with_path(&path, &error))?;
         }
         // The checksum is at the end.
         io::copy(&mut stream, &mut io::sink()).map(drop)
@@ -167,21 +166,21 @@ fn entry_kind(is_folder: bool, is_file: bool) -> Kind {
     }
 }
 
-fn check_count(entries: usize) -> io::Result<()> {
+fn check_entry_count(entries: usize) -> io::Result<()> {
     if entries > MAX_ENTRIES {
         return Err(io::Error::other(format!("it has more than {MAX_ENTRIES} files")));
     }
     Ok(())
 }
 
-/// Reads a file, whatever size its archive claims.
+/// Reads a file without trusting its declared size. Returns `None` if it exceeds `limit`.
 fn read_limited(file: impl Read, limit: u64) -> io::Result<Option<Vec<u8>>> {
     let mut bytes = Vec::new();
     file.take(limit + 1).read_to_end(&mut bytes)?;
     Ok((bytes.len() as u64 <= limit).then_some(bytes))
 }
 
-fn with_path(path: &Path, error: &io::Error) -> io::Error {
+fn error_with_path(path: &Path, error: &io::Error) -> io::Error {
     io::Error::other(format!("{}: {error}", Path::new(".").join(path).display()))
 }
 

@@ -10,7 +10,7 @@ use proc_macro2::TokenTree::{self, Group, Ident, Literal, Punct};
 use proc_macro2::{Delimiter, TokenStream};
 
 /// The longest path of a module's folder in bytes. Hostile code could nest modules without end.
-const MAX_FOLDER_BYTES: usize = 255;
+const MAX_MODULE_PATH_BYTES: usize = 255;
 
 /// A file that the code needs.
 struct FileRef {
@@ -20,7 +20,7 @@ struct FileRef {
     module_dir: Option<PathBuf>,
 }
 
-/// Returns a line about the first such file of a lab.
+/// Describes the first file of a lab whose name has the wrong case.
 pub(super) fn mismatch(files: &BTreeMap<PathBuf, Vec<u8>>, lab: &str) -> Option<String> {
     let lower = |path: &Path| printing::with_slashes(&path.to_string_lossy()).to_lowercase();
     let by_lower: BTreeMap<_, _> = files.keys().map(|path| (lower(path), path)).collect();
@@ -58,7 +58,7 @@ impl FileRef {
 fn required_files(file: &Path, text: &str, module_dir: PathBuf) -> Vec<FileRef> {
     let parent = file.parent().unwrap_or(file);
     let mut required = Vec::new();
-    // Each group of tokens has the folder of its modules, and that at which `#[path]` begins.
+    // Each token group carries its module folder and the base folder for `#[path]`.
     let tokens: TokenStream = text.parse().unwrap_or_default();
     let mut groups = vec![(tokens, module_dir, parent.to_owned())];
     while let Some((tokens, module_dir, base)) = groups.pop() {
@@ -71,7 +71,7 @@ fn required_files(file: &Path, text: &str, module_dir: PathBuf) -> Vec<FileRef> 
                     match (last, named.take()) {
                         (Group(body), named) => {
                             let own = named.unwrap_or(own);
-                            let is_short = own.as_os_str().len() <= MAX_FOLDER_BYTES;
+                            let is_short = own.as_os_str().len() <= MAX_MODULE_PATH_BYTES;
                             groups.extend(is_short.then(|| (body.stream(), own.clone(), own)));
                         }
                         (_, Some(path)) => required.push(FileRef::module_root(path)),

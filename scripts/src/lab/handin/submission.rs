@@ -15,8 +15,7 @@ use handout::record;
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
-/// The largest number of Rust files, and the bytes that they may have together. The other files,
-/// which `include_str!` may need, have the same limits.
+/// Maximum (files, bytes) of Rust code, and separately of other files for `include_str!`.
 const TOTAL_LIMITS: (usize, usize) = (1000, 16 << 20);
 
 const MAX_NESTED_ARCHIVE_BYTES: u64 = 256 << 20;
@@ -46,13 +45,13 @@ pub(in crate::lab) struct Submission {
 #[derive(Default)]
 struct Scanner {
     /// For each folder that has labs, its code.
-    roots: BTreeMap<PathBuf, Submission>,
-    years: BTreeMap<PathBuf, u16>,
+    code_by_root: BTreeMap<PathBuf, Submission>,
+    year_by_root: BTreeMap<PathBuf, u16>,
     /// For the `src` folder of each lab, its path as the student has spelled it.
-    spellings: BTreeMap<PathBuf, PathBuf>,
+    src_dir_spellings: BTreeMap<PathBuf, PathBuf>,
     /// The files and bytes of Rust code, and of other files.
-    totals: [(usize, usize); 2],
-    archives: Vec<PathBuf>,
+    files_and_bytes: [(usize, usize); 2],
+    nested_archives: Vec<PathBuf>,
 }
 
 impl Submission {
@@ -60,7 +59,7 @@ impl Submission {
     pub(in crate::lab) fn open(path: &Path) -> Result<Self> {
         let entries = |visit: Visitor<'_>| match path.metadata()? {
             data if data.is_dir() => {
-                archive::walk_folder(path, &|at, all| prune(path, at, all), visit)
+                archive::walk_folder(path, &|at, all| prune_non_source(path, at, all), visit)
             }
             data if data.is_file() => archive::walk(File::open(path)?, visit),
             _ => Err(io::Error::other("it is neither a folder nor a file")),
@@ -68,7 +67,8 @@ impl Submission {
         let read = || {
             let found = Scanner::scan(&entries)?;
             // Learning platforms put what a student has uploaded into a folder or an archive.
-            let ([inner], true) = (&found.archives[..], found.roots.is_empty()) else {
+            let ([inner], true) = (&found.nested_archives[..], found.code_by_root.is_empty())
+            else {
                 return Ok(found);
             };
             let mut bytes = None;
@@ -97,7 +97,7 @@ impl Submission {
     }
 
     /// Returns why the code of a lab is incomplete. It may compile all the same.
-    pub(in crate::lab) fn defect(&self, lab: &str) -> Option<String> {
+    pub(in crate::lab) fn packing_defect(&self, lab: &str) -> Option<String> {
         let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);
         if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
             return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
@@ -131,21 +131,21 @@ impl Scanner {
                 let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
                 let record: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
                 let year = record["year"].as_u64().and_then(|year| u16::try_from(year).ok());
-                self.years.extend(year.map(|year| (path.with_file_name(""), year)));
+                self.year_by_root.extend(year.map(|year| (path.with_file_name(""), year)));
             } else if kind == Kind::File && archive::stem(&name).is_some() && !is_hidden(path) {
-                self.archives.push(path.to_owned());
+                self.nested_archives.push(path.to_owned());
             }
             return Ok(());
         };
         let spelled: PathBuf = path.iter().take(folder.iter().count() + 2).collect();
-        let other = self.spellings.insert(folder.join(&lab), spelled.clone());
+        let other = self.src_dir_spellings.insert(folder.join(&lab), spelled.clone());
         if let Some(other) = other.filter(|other| *other != spelled) {
             let other = printing::escaped_name(&other);
             return Err(io::Error::other(format!("there is also {other}: keep one of them")));
         }
-        let code = self.roots.entry(folder).or_default();
+        let code = self.code_by_root.entry(folder).or_default();
         code.labs.insert(lab);
-        let (count, size) = &mut self.totals[usize::from(!is_rust(&source))];
+        let (count, size) = &mut self.files_and_bytes[usize::from(!is_rust(&source))];
         let why = match kind {
             Kind::Folder => return Ok(()),
             _ if is_hidden(&source) => "its name begins with a dot",
@@ -167,19 +167,19 @@ impl Scanner {
     /// Returns the code that is nearest to the top. Deeper folders are copies, such as a backup.
     fn into_submission(mut self) -> Result<Submission> {
         let depth = |top: &PathBuf| top.iter().count();
-        let min_depth = self.roots.keys().map(depth).min();
-        self.roots.retain(|top, _| Some(depth(top)) == min_depth);
-        let candidates = if self.roots.is_empty() {
-            self.archives
+        let min_depth = self.code_by_root.keys().map(depth).min();
+        self.code_by_root.retain(|top, _| Some(depth(top)) == min_depth);
+        let candidates = if self.code_by_root.is_empty() {
+            self.nested_archives
         } else {
-            self.roots.keys().cloned().collect()
+            self.code_by_root.keys().cloned().collect()
         };
         if let [first, second, ..] = &candidates[..] {
             let [first, second] = [first, second].map(printing::escaped_name);
             bail!("has both {first} and {second}: keep one of them");
         }
-        let (top, code) = self.roots.pop_first().unwrap_or_default();
-        Ok(Submission { year: self.years.get(&top).copied(), ..code })
+        let (top, code) = self.code_by_root.pop_first().unwrap_or_default();
+        Ok(Submission { year: self.year_by_root.get(&top).copied(), ..code })
     }
 }
 
@@ -203,7 +203,7 @@ pub(in crate::lab) fn is_lab(folder: &Path) -> bool {
 }
 
 /// Keeps the entries of a folder that may lead to code, so that logs and builds cost no time.
-fn prune(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
+fn prune_non_source(top: &Path, folder: &Path, entries: &mut Vec<PathBuf>) {
     let is_source = |path: &Path| split_at_lab(path).1.is_some();
     let is_lab = |path: &PathBuf| is_lab(&top.join(path));
     if is_source(folder) {
@@ -248,7 +248,7 @@ pub(in crate::lab) mod tests {
         files.iter().map(item).collect()
     }
 
-    /// Writes the names itself, because the library refuses dangerous ones.
+    /// Writes the raw header names, because the `tar` crate rejects dangerous paths.
     fn tar_gz(files: &[(&str, &[u8])]) -> Vec<u8> {
         let mut tar = tar::Builder::new(Vec::new());
         for (name, contents) in files {
@@ -270,7 +270,7 @@ pub(in crate::lab) mod tests {
     }
 
     #[test]
-    fn every_packing_gives_the_same_code() {
+    fn every_archive_format_gives_the_same_code() {
         let log = vec![b'x'; 2 << 20];
         let files: [(&str, &[u8]); 7] = [
             ("a/my labs/.handout.json", br#"{"year": 2026}"#),
@@ -297,13 +297,13 @@ pub(in crate::lab) mod tests {
                 found.files,
                 BTreeMap::from([("raft/src/lib.rs".into(), b"mod a;".to_vec())])
             );
-            assert_eq!((found.year, found.defect("raft")), (Some(2026), None));
+            assert_eq!((found.year, found.packing_defect("raft")), (Some(2026), None));
             assert!(found.warning().unwrap().contains("debug.log (it is larger than 1 MiB)"));
         }
     }
 
     #[test]
-    fn a_bad_packing_has_a_reason() {
+    fn invalid_archives_are_rejected_with_a_reason() {
         let good = tar_gz(&[("raft/src/lib.rs", b"mod a;")]);
         for (bytes, reason) in [
             (&b"Rar!\x1a\x07"[..], "it is no folder, and no zip, tar or tar.gz archive"),
@@ -316,11 +316,11 @@ pub(in crate::lab) mod tests {
             assert!(error.contains(reason), "{error}");
         }
         let files = [("raft/src/lib.rs", &b"mod a;"[..]), ("raft/src/A.rs", b"")];
-        let reason = open(&tar_gz(&files)).unwrap().defect("raft").unwrap();
+        let reason = open(&tar_gz(&files)).unwrap().packing_defect("raft").unwrap();
         assert!(reason.contains("A.rs must have the name"), "{reason}");
         let names: Vec<_> = (0..=1000).map(|number| format!("raft/src/{number}.rs")).collect();
         let many: Vec<_> = names.iter().map(|name| (&**name, &b""[..])).collect();
-        let reason = open(&tar_gz(&many)).unwrap().defect("raft").unwrap();
+        let reason = open(&tar_gz(&many)).unwrap().packing_defect("raft").unwrap();
         assert!(reason.ends_with("1000.rs is left out: too many files"), "{reason}");
     }
 
@@ -372,11 +372,14 @@ pub(in crate::lab) mod tests {
         fs::write(&secret, "").unwrap();
         let link = |to: &Path, name| std::os::unix::fs::symlink(to, alice.join(name)).unwrap();
         link("alice@laptop.1234".as_ref(), "raft/src/.#lib.rs");
-        assert_eq!(Submission::open(&alice).unwrap().defect("raft"), None);
+        assert_eq!(Submission::open(&alice).unwrap().packing_defect("raft"), None);
         link(&secret, "raft/src/a.rs");
         let found = Submission::open(&alice).unwrap();
         assert_eq!(found.files.len(), 1);
-        assert_eq!(found.defect("raft").unwrap(), "raft/src/a.rs is left out: it is a link");
+        assert_eq!(
+            found.packing_defect("raft").unwrap(),
+            "raft/src/a.rs is left out: it is a link"
+        );
         link(&alice.join("raft"), "kvraft");
         let error = Submission::open(&alice).unwrap_err().to_string();
         assert!(error.contains("kvraft: a lab must be a folder"));

@@ -34,9 +34,9 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
     stdout::print(format!("hand in {shown}: it has your code of {}\n", labs.join(", ")))
 }
 
-/// Returns whether every student's archive has this name, maybe with a browser's number for a copy.
+/// Returns whether this is a name from `lab submit`, possibly with a browser's copy suffix.
 #[cfg(feature = "grade")]
-pub(in crate::lab) fn is_default_name(stem: &str) -> bool {
+pub(in crate::lab) fn is_default_archive_name(stem: &str) -> bool {
     let Some((title, copy)) = stem.split_once(ARCHIVE_SUFFIX) else { return false };
     let is_part = title.strip_prefix("lab").is_some_and(|tag| tag.len() <= 2);
     let is_lab = handout::course::COURSE.editions.iter().any(|year| year.lab(title).is_ok());
@@ -89,7 +89,7 @@ fn pack(
     Ok(needed)
 }
 
-/// Returns the first word of the archive's name, and the labs that a part or a lab means.
+/// Resolves a part or lab name into the archive's name prefix and the labs to pack.
 fn resolve_labs(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
     let lower = name.to_ascii_lowercase();
     let tag = lower.strip_prefix("lab").unwrap_or(&lower);
@@ -166,7 +166,7 @@ mod tests {
     use handout::edition::Edition;
 
     #[test]
-    fn a_part_has_the_names_of_the_course() {
+    fn part_and_lab_names_resolve_to_packages() {
         let edition = Edition::of(2024).unwrap();
         let handout = Handout { edition, labs: edition.choose(&[]).unwrap(), solved: Vec::new() };
         let labs = |name| {

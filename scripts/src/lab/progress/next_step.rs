@@ -11,10 +11,9 @@ use super::{Part, Progress, TortureSuite, UnprovenFix, next_part};
 use crate::past_runs::{REAL_TIME_RUNS, TestHistory};
 use crate::plural::counted;
 
-/// The command for batches. PowerShell cannot start a launcher.
+/// PowerShell cannot run the launcher scripts, so Windows uses the Cargo aliases.
 const DSTEST_CMD: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
 
-/// This program, in the same form.
 const LAB_CMD: &str = if cfg!(windows) { "cargo lab" } else { "scripts/lab" };
 
 /// The number of failed torture tests that `lab next` describes.
@@ -40,8 +39,8 @@ impl Progress {
             );
         }
         let (lab, step) = match (self.pending_torture(), next_part(&self.parts)) {
-            (Some(torture), _) => (Some(torture.lab), torture_step(torture)),
-            (None, Some(part)) => (Some(part.lab), part_step(part)),
+            (Some(torture), _) => (Some(torture.lab), torture_advice(torture)),
+            (None, Some(part)) => (Some(part.lab), part_advice(part)),
             (None, None) => (None, self.all_done_message()),
         };
         notes + &self.earlier_failure_notes(lab) + &step
@@ -49,7 +48,7 @@ impl Progress {
 
     fn all_done_message(&self) -> String {
         let mut text = "all parts are done".to_owned();
-        for TortureSuite { package, skipped, .. } in &self.tortures {
+        for TortureSuite { package, skipped, .. } in &self.torture_suites {
             for test in skipped {
                 let _ = write!(text, ", but you have skipped {} of {package}", test.name);
             }
@@ -67,7 +66,7 @@ impl Progress {
             is_earlier &= current != Some(lab);
             let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
             let own = in_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
-            let torture = self.tortures.iter().filter(|torture| torture.lab == *lab);
+            let torture = self.torture_suites.iter().filter(|torture| torture.lab == *lab);
             // A student may leave out a lab that the current one does not need.
             let own = own.filter(|test| is_below || !test.fails_with(FailureKind::Todo));
             let failed = failures(own.chain(torture.flat_map(|torture| &torture.skipped)));
@@ -124,7 +123,7 @@ fn shared_static_note(failure: &Failure, alternative: &str) -> String {
 }
 
 /// Returns the step for torture tests that have failed, or have not run yet.
-fn torture_step(torture: &TortureSuite) -> String {
+fn torture_advice(torture: &TortureSuite) -> String {
     let mut text =
         format!("next: {}, the torture tests of your finished parts\n", torture.lab.title);
     let failed = failures(torture.pending());
@@ -152,11 +151,11 @@ fn torture_step(torture: &TortureSuite) -> String {
 }
 
 /// Returns the step for a part that is not done, or has changed since.
-fn part_step(part: &Part) -> String {
+fn part_advice(part: &Part) -> String {
     let Part { package, tag, lab, chapter, .. } = part;
     let mut text = format!("next: {}, part {tag}\n", lab.title);
     let mut lacks_view = false;
-    let sim_tests = part.sim_tests.iter().filter(|_| part.has_pending_simulated());
+    let sim_tests = part.sim_tests.iter().filter(|_| part.has_pending_sim_tests());
     if let Some((test, first)) = failures(sim_tests.chain(part.tests_run())).first() {
         let headline = escaped(&first.headline()).into_owned();
         let finding = first.finding();
@@ -183,10 +182,10 @@ fn part_step(part: &Part) -> String {
         text.push_str("  its tests passed before your last change; run them again\n");
     }
     let _ = writeln!(text, "  read:       {}", chapter.display());
-    if let Some(view) = part.view.filter(|_| lacks_view) {
+    if let Some(view) = part.state_view_hint.filter(|_| lacks_view) {
         let _ = writeln!(text, "  view:       add {view} to `view`, so that reports name the rule");
     }
-    if part.has_pending_simulated() {
+    if part.has_pending_sim_tests() {
         let _ = writeln!(text, "  test:       cargo test -p {package} {}", name::TWIN);
         return text + &format!("  then:       cargo test -p {package} {tag}\n");
     }

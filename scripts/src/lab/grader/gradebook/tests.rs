@@ -129,7 +129,7 @@ fn the_scale_comes_from_the_grade_column_or_is_unclear() {
 }
 
 #[test]
-fn same_orders_only_the_two_attachments_that_it_names() {
+fn the_same_flag_orders_only_its_two_attachments() {
     let [right, wrong] = ["abelann_501_90_lab-2.zip", "abelann_501_91_lab-1.zip"];
     let mut class = Class::new(&[(right, "30"), (wrong, "0")]);
     class.assert_fills(&["--same", wrong, right], 0, "Name,ID,Grade\nAnn Abel,501,<30>\n");
@@ -310,7 +310,7 @@ fn a_plain_roster_has_ids_addresses_or_files() {
 }
 
 #[test]
-fn a_resemblance_gives_nobody_a_grade() {
+fn a_partial_match_enters_no_grade() {
     for (upload, sheet) in [
         ("lee.zip", "First Name,Last Name,Grade\nAnn,Lee,\n"),
         ("2.zip", "ID,Team,Grade\n2,1,\n3,2,\n"),

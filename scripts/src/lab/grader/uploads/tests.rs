@@ -31,7 +31,7 @@ pub(in crate::lab::grader) fn grade(results: &mut Results, entries: &[Entry], li
             digest: entry.digest().unwrap(),
             ..Grade::default()
         });
-        results.set(&entry.name, grade);
+        results.set_result(&entry.name, grade);
     }
     *results = serde_json::from_str(&serde_json::to_string(results).unwrap()).unwrap();
 }
@@ -201,7 +201,11 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
                 waiting.retain(|at| is_interrupted || !chosen.contains(at));
                 waiting.extend(chosen.iter().filter(|at| results.is_pending(&names[**at])));
             }
-            assert_eq!(results.names(), names.iter().map(String::as_str).collect(), "seed {seed}");
+            assert_eq!(
+                results.upload_names(),
+                names.iter().map(String::as_str).collect(),
+                "seed {seed}"
+            );
             let intact = (0..names.len()).filter(|at| !is_damaged[*at]);
             assert_eq!(stored_points(&results), intact.collect(), "seed {seed}");
             let last = class.iter().flat_map(|own| own.iter().rfind(|it| !is_damaged[number(it)]));
@@ -291,10 +295,10 @@ fn a_repeated_upload_keeps_its_position() {
         grade(&mut results, &[entry(new, "2")], 1);
         grade(&mut results, &class, 0);
         assert_eq!((points(&results), results.not_graded.len()), (vec![2.0, 3.0], 0));
-        assert_eq!(results.outdated(&class), Vec::from_iter((old == new).then_some(old)));
+        assert_eq!(results.outdated_entries(&class), Vec::from_iter((old == new).then_some(old)));
         results.overwrite(&class);
         grade(&mut results, &class, 0);
-        assert_eq!((points(&results), results.outdated(&class)), (vec![1.0, 3.0], vec![]));
+        assert_eq!((points(&results), results.outdated_entries(&class)), (vec![1.0, 3.0], vec![]));
     }
 }
 
@@ -303,7 +307,7 @@ fn a_retry_may_change_only_the_archive_extension() {
     let mut results = Results::default();
     grade(&mut results, &[entry("bob.rar", "1"), entry("bob.smith", "2")], 0);
     grade(&mut results, &[entry("bob", "3")], 1);
-    assert_eq!(results.names(), ["bob", "bob.smith"].into());
+    assert_eq!(results.upload_names(), ["bob", "bob.smith"].into());
 }
 
 #[test]
@@ -321,7 +325,7 @@ fn the_instructor_can_join_students() {
             grade(&mut results, &[entry(name, &at.to_string())], 1);
         }
         let words = Vec::from_iter(same.split(' ').map(str::to_owned));
-        results.same = same_pairs(&words, &results.names()).unwrap();
+        results.same = manual_pairs(&words, &results.upload_names()).unwrap();
         grade(&mut results, &[], 0);
         assert_eq!(points(&results), expected, "{class}");
         assert_eq!(owners::duplicate_ids(&results.take_uploads(), &results), [], "{class}");
@@ -361,7 +365,7 @@ fn a_default_archive_name_cannot_replace_a_grade() {
     let rejection = |name, code| {
         let mut saved = Results::default();
         grade(&mut saved, &[entry(name, "1")], 1);
-        saved.reject_anonymous(&[entry(name, code)]).err().map(|error| error.to_string())
+        saved.reject_unnamed_overwrite(&[entry(name, code)]).err().map(|error| error.to_string())
     };
     for name in ["lab2-handin", "lab3a-handin (1)", "labmr-handin", "raft-handin-2"] {
         assert!(rejection(name, "2").unwrap().starts_with(&format!("{name} names no student")));
