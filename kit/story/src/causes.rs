@@ -14,7 +14,7 @@ const DIRECT_SCORE: f64 = 0.85;
 pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<Candidate> {
     let step = &run[index];
     let mut scores =
-        Vec::from_iter(step.causes.iter().map(|&cause| (run.shown_as(cause), DIRECT_SCORE)));
+        Vec::from_iter(step.causes.iter().map(|&cause| (run.representative(cause), DIRECT_SCORE)));
     for (_, _, writer) in &step.changes {
         scores.extend(writer.map(|writer| (writer, DIRECT_SCORE)));
     }
@@ -38,7 +38,7 @@ fn score_history(run: &Run, index: usize, party: &Party, time: u64) -> Vec<Candi
         }
         other => other.t <= time,
     };
-    let tokens = &run.stats[run.shown_as(index)].tokens;
+    let tokens = &run.stats[run.representative(index)].tokens;
     let candidate = |(distance, &other): (i32, &usize)| {
         let recency = 0.85_f64.powi(distance);
         let likeness = run.similarity(tokens, other).sqrt();
@@ -51,6 +51,7 @@ fn score_history(run: &Run, index: usize, party: &Party, time: u64) -> Vec<Candi
 /// Returns the latest fault that has hit a server before a time.
 pub(crate) fn latest_fault(run: &Run, party: &Party, time: u64) -> Option<usize> {
     let bit = 1_u64.checked_shl(party.server()? as u32)?;
-    let earlier = &run.distinct[..run.distinct.partition_point(|&index| run[index].t <= time)];
+    let earlier =
+        &run.distinct_steps[..run.distinct_steps.partition_point(|&index| run[index].t <= time)];
     earlier.iter().copied().rfind(|&index| run[index].victims & bit != 0)
 }

@@ -14,13 +14,11 @@ use crate::selection::Candidate;
 use crate::steps::{Kind, MILLISECOND, Party};
 use crate::{heuristics, key_history, payload};
 
-/// The score of a step that must be shown.
 pub(crate) const MUST_SHOW: f64 = 2.0;
 
 /// How many earlier state changes are considered as inputs of a step that violates an invariant.
 const MAX_PRIOR_WRITES: usize = 8;
 
-/// The largest number of unfinished calls that a report must show.
 const MAX_BLOCKED_CALLS: usize = 2;
 
 /// The key steps and values from which a trace summary is built.
@@ -32,18 +30,18 @@ pub(crate) struct Evidence {
     /// The calls that are printed with all their contents: a wrong reply, and the requests behind it.
     pub(crate) shown_in_full: Vec<usize>,
     /// Whether the scored steps are the whole summary, so that their causes are not followed.
-    pub(crate) is_complete: bool,
+    pub(crate) skips_causes: bool,
     /// The servers whose last states matter.
     pub(crate) servers: Vec<u64>,
     /// For a key history: the key, and remarks on how each step relates to it.
-    pub(crate) life: Option<Life>,
+    pub(crate) key_info: Option<Life>,
     pub(crate) remarks: BTreeMap<usize, String>,
 }
 
 pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
     let mut found = Evidence::default();
     let mut finding = finding.clone();
-    if let Some(server) = oldest_wait(run).and_then(|wait| run[wait].awaited) {
+    if let Some(server) = oldest_pending_op(run).and_then(|wait| run[wait].awaited_server) {
         // The other servers have nothing to do with this one.
         if finding.servers.is_empty() && !finding.kind.is_about_result() {
             finding.servers.push(server);
@@ -86,7 +84,7 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
         FailureKind::Disagreement => {
             found.scores.extend(conflicting_calls(run, finding).unwrap_or_default());
             for &id in finding.servers.iter().filter(|_| finding.index.is_none()) {
-                found.scores.extend(election(run, id, finding).unwrap_or_default());
+                found.scores.extend(election_steps(run, id, finding).unwrap_or_default());
             }
         }
         kind if kind.is_about_result() => {
@@ -94,14 +92,18 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
             found.scores.extend(found.shown_in_full.iter().map(|&read| (read, MUST_SHOW)));
         }
         FailureKind::OutlivesKill => {
-            return Evidence { scores: around_kill(run, finding), is_complete: true, ..found };
+            return Evidence {
+                scores: steps_around_kill(run, finding),
+                skips_causes: true,
+                ..found
+            };
         }
         _ => {}
     }
     if finding.timed || finding.kind == FailureKind::Violation && finding.term.is_some() {
         found.add_blocked_calls(run, finding);
     }
-    found.add_values(run, finding);
+    found.score_matching_values(run, finding);
     let known = found.scores.len();
     found.add_last_steps(run, finding);
     // A test may compare its servers long after they have come to differ.
@@ -125,7 +127,7 @@ fn prior_writes(run: &Run, wrong: usize, server: u64, time: u64) -> Vec<Candidat
         latest.any(|(_, one, _)| run[index].changes.iter().any(|it| it.1.path == one.path))
     };
     let is_late = |&(age, &index): &(usize, &usize)| {
-        run.steps.late_since(index).is_some() && (age < MAX_PRIOR_WRITES || has_field(index))
+        run.steps.late_send_time(index).is_some() && (age < MAX_PRIOR_WRITES || has_field(index))
     };
     let late = changing.iter().enumerate().find(is_late).map(|(_, &index)| index);
     let has_message = run[wrong].call.is_some() || run[wrong].continuation.is_some();
@@ -134,25 +136,25 @@ fn prior_writes(run: &Run, wrong: usize, server: u64, time: u64) -> Vec<Candidat
         let call = run[index].call.as_ref().filter(|call| call.caller == party)?;
         let (t, _) =
             call.returned.filter(|&(t, has_reply)| has_reply && t > call.since + LATE_NANOS)?;
-        (t <= time && time < t + LATE_NANOS).then_some((t, run.shown_as(index)))
+        (t <= time && time < t + LATE_NANOS).then_some((t, run.representative(index)))
     };
     let reply = || Some((0..run.stats.len()).filter_map(late_reply).max()?.1);
     let late = late.or_else(reply).map(|index| (index, MUST_SHOW + 0.5));
     late.into_iter().chain(before.map(|index| (index, MUST_SHOW))).collect()
 }
 
-/// Returns the stall from which a thread has come just before the failure.
+/// Returns the stall from which a thread resumed just before the failure.
 fn last_stall(run: &Run) -> Option<usize> {
     let end = run.steps.end;
     run.steps.all.iter().rposition(|step| {
-        let has_failed = run.steps.failed() == Some(step.thread);
+        let has_failed = run.steps.failed_thread() == Some(step.thread);
         let is_last =
-            step.answered.abs_diff(end) < MILLISECOND || has_failed && step.answered >= end;
+            step.answered_at.abs_diff(end) < MILLISECOND || has_failed && step.answered_at >= end;
         step.label == "stall" && is_last
     })
 }
 
-/// Returns the restart of a server whose service has got at most two values since then.
+/// Returns a server's restart if its service has received at most two values since.
 fn recent_restart(run: &Run, server: u64) -> Option<usize> {
     let is_restart = |index: &usize| run[*index].kind == Kind::Restart;
     let steps = last_steps(run, &Party::Server(server));
@@ -160,11 +162,12 @@ fn recent_restart(run: &Run, server: u64) -> Option<usize> {
 }
 
 /// Returns the step in which a server became the leader, and any later one that gave it the term.
-fn election(run: &Run, server: u64, finding: &Finding) -> Option<Vec<Candidate>> {
+fn election_steps(run: &Run, server: u64, finding: &Finding) -> Option<Vec<Candidate>> {
     let term = finding.term?.to_string();
     let changes = |at: usize| run[at].changes.iter().filter(|it| it.0 == server).map(|it| &it.1);
-    let wins =
-        |it: &Change| heuristics::has_leader(if it.new == "true" { &it.path } else { &it.new });
+    let wins = |it: &Change| {
+        heuristics::mentions_leader(if it.new == "true" { &it.path } else { &it.new })
+    };
     let enters = |it: &Change| it.path.ends_with("term") && it.new == term;
     let won = (0..run.stats.len()).rfind(|&at| changes(at).any(wins))?;
     let entered = (won..run.stats.len()).find(|&at| changes(at).any(enters));
@@ -190,7 +193,7 @@ fn conflicting_calls(run: &Run, finding: &Finding) -> Option<Vec<Candidate>> {
         }
         payload::strings(&step.text).find_map(|text| values.iter().position(|it| *it == Some(text)))
     };
-    let calls = Vec::from_iter(run.distinct.iter().filter_map(|&it| Some((it, side(it)?))));
+    let calls = Vec::from_iter(run.distinct_steps.iter().filter_map(|&it| Some((it, side(it)?))));
     let mut pairs = Vec::new();
     for (at, &(second, side)) in calls.iter().enumerate() {
         let step = &run[second];
@@ -230,7 +233,7 @@ impl Evidence {
             let kill = run.steps.servers.get(&id).and_then(|server| server.kills.last());
             let is_alive = !step.is_after_kill && kill.is_none_or(|&it| run[it].t < call.since);
             let is_blocked = call.returned.is_none() && call.since + LATE_NANOS < run.steps.end;
-            if is_alive && is_blocked && !step.is_obsolete && !call.is_copy {
+            if is_alive && is_blocked && !step.is_superseded && !call.is_copy {
                 calls.push((index, finding.servers.contains(&id), call));
             }
         }
@@ -245,8 +248,7 @@ impl Evidence {
         }
     }
 
-    /// Adds the steps that have the values and numbers of the finding.
-    fn add_values(&mut self, run: &Run, finding: &Finding) {
+    fn score_matching_values(&mut self, run: &Run, finding: &Finding) {
         let is_count = matches!(finding.kind, FailureKind::TooCostly | FailureKind::NoProgress);
         let texts = [&finding.expected, &finding.found].into_iter().flatten().filter(|_| !is_count);
         let texts = Vec::from_iter(texts.map(|text| payload::plain(text)));
@@ -257,7 +259,7 @@ impl Evidence {
         self.values.extend(finding.key.clone());
         let all = self.values.iter().cloned().chain(numbers.map(|number| number.to_string()));
         let tokens = collections::set(all.map(|value| hash(value.as_str())));
-        for (age, &index) in (0..).zip(run.distinct.iter().rev()) {
+        for (age, &index) in (0..).zip(run.distinct_steps.iter().rev()) {
             let similarity = run.similarity(&tokens, index).sqrt();
             let nearness = if involves_failed_server(run, index, finding) { 1.0 } else { 0.85 };
             let recency = 0.75 + 0.25 * 0.99_f64.powi(age);
@@ -270,17 +272,18 @@ impl Evidence {
     /// Adds the step of the thread that has failed, and the latest steps of the servers.
     fn add_last_steps(&mut self, run: &Run, finding: &Finding) {
         let blocked = finding.threads.iter().filter(|_| finding.kind == FailureKind::Deadlock);
-        let threads = run.steps.failed().into_iter().chain(blocked.copied()).take(4);
-        for index in threads.filter_map(|thread| run.steps.latest_of(thread)) {
-            let index = run.shown_as(index);
+        let threads = run.steps.failed_thread().into_iter().chain(blocked.copied()).take(4);
+        for index in threads.filter_map(|thread| run.steps.latest_step_of(thread)) {
+            let index = run.representative(index);
             let is_cause = finding.kind == FailureKind::Panic || finding.client.is_some();
             self.scores.push((index, if is_cause { MUST_SHOW } else { 0.9 }));
         }
-        let panicked = run.distinct.iter().filter(|&&index| run[index].has_panicked);
+        let panicked = run.distinct_steps.iter().filter(|&&index| run[index].has_panicked);
         self.scores.extend(panicked.map(|&index| (index, MUST_SHOW)));
         self.servers.clone_from(&finding.servers);
         if finding.kind == FailureKind::Panic {
-            let step = run.steps.failed().and_then(|thread| run.steps.latest_of(thread));
+            let step =
+                run.steps.failed_thread().and_then(|thread| run.steps.latest_step_of(thread));
             self.servers.extend(step.and_then(|step| run[step].party.server()));
         }
         if self.servers.is_empty() {
@@ -302,7 +305,6 @@ impl Evidence {
     }
 }
 
-/// Returns whether one of the finding's servers takes part in a step.
 fn involves_failed_server(run: &Run, index: usize, finding: &Finding) -> bool {
     let mut servers = run[index].parties().filter_map(Party::server);
     finding.servers.is_empty() || servers.any(|server| finding.servers.contains(&server))
@@ -314,7 +316,7 @@ fn last_steps<'a>(run: &'a Run, party: &Party) -> impl Iterator<Item = usize> + 
 }
 
 /// Returns the kill of a server, and what its remaining threads have done around it.
-fn around_kill(run: &Run, finding: &Finding) -> Vec<Candidate> {
+fn steps_around_kill(run: &Run, finding: &Finding) -> Vec<Candidate> {
     let server = finding.servers.first().and_then(|id| run.steps.servers.get(id));
     let mut scores = Vec::new();
     if let Some(thread) = finding.threads.first() {
@@ -326,8 +328,9 @@ fn around_kill(run: &Run, finding: &Finding) -> Vec<Candidate> {
         let own = (0..run.stats.len()).filter(is_own);
         let (after, before): (Vec<_>, Vec<_>) = own.partition(|&index| run[index].is_after_kill);
         let around = before.iter().rev().take(3).chain(after.iter().take(3)).chain(after.last());
-        scores.extend(around.map(|&index| (run.shown_as(index), MUST_SHOW)));
-        let kill = run.steps.kill_of(*thread).or(server.and_then(|it| it.kills.last().copied()));
+        scores.extend(around.map(|&index| (run.representative(index), MUST_SHOW)));
+        let kill =
+            run.steps.kill_step_of(*thread).or(server.and_then(|it| it.kills.last().copied()));
         scores.extend(kill.map(|kill| (kill, MUST_SHOW + 1.0)));
     }
     if scores.is_empty() {
@@ -343,10 +346,10 @@ fn last_result(run: &Run) -> Option<usize> {
     let answered = (0..run.stats.len()).filter(|&index| run[index].reply.is_some());
     answered
         .filter(|&index| is_operation(index) || run[index].is_client_call())
-        .max_by_key(|&index| (is_operation(index), run[index].answered))
+        .max_by_key(|&index| (is_operation(index), run[index].answered_at))
 }
 
-fn oldest_wait(run: &Run) -> Option<usize> {
+fn oldest_pending_op(run: &Run) -> Option<usize> {
     let is_waiting = |&it: &usize| run[it].kind == Kind::Operation && run[it].reply.is_none();
-    run.distinct.iter().copied().find(is_waiting)
+    run.distinct_steps.iter().copied().find(is_waiting)
 }

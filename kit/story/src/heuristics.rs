@@ -23,12 +23,12 @@ pub(crate) enum Counter {
     Applied,
 }
 
-pub(crate) fn counter(name: &str) -> Option<Counter> {
+pub(crate) fn counter_kind(name: &str) -> Option<Counter> {
     let own = name.strip_suffix(".num").unwrap_or(name);
     let is_filler = |word: &&str| {
         matches!(*word, "cur" | "curr" | "current" | "last" | "index" | "idx" | "num")
     };
-    match Vec::from_iter(leaf(own).split('_').filter(|word| !is_filler(word)))[..] {
+    match Vec::from_iter(leaf_name(own).split('_').filter(|word| !is_filler(word)))[..] {
         ["config" | "cfg"] => Some(Counter::Config),
         [] if name == CONFIG_NUM_FIELD => Some(Counter::Config),
         ["commit" | "committed"] => Some(Counter::Commit),
@@ -38,7 +38,7 @@ pub(crate) fn counter(name: &str) -> Option<Counter> {
 }
 
 pub(crate) fn is_config_number(name: &str) -> bool {
-    counter(name) == Some(Counter::Config)
+    counter_kind(name) == Some(Counter::Config)
 }
 
 /// Returns whether a message or a state holds the configuration with this number.
@@ -51,12 +51,11 @@ pub(crate) fn is_config(reply: &str, num: u64) -> bool {
     reply.starts_with(&format!("{CONFIG_NUM_FIELD}={num},"))
 }
 
-/// Returns the number of a configuration that is stored as a string of JSON.
-pub(crate) fn stored_config(value: &str) -> Option<&str> {
+pub(crate) fn json_config_number(value: &str) -> Option<&str> {
     value.strip_prefix(&format!(r#""{{\"{CONFIG_NUM_FIELD}\":"#))?.split(',').next()
 }
 
-pub(crate) fn leaf(name: &str) -> &str {
+pub(crate) fn leaf_name(name: &str) -> &str {
     name.rsplit('.').next().unwrap_or_default()
 }
 
@@ -108,11 +107,11 @@ pub(crate) fn is_rejection(flag: &str) -> bool {
         }
         "true" => ["reject", "refus", "wrong"].iter().any(|it| name.starts_with(it)),
         "ok" | "success" | "none" | "null" | "leader" => false,
-        _ => name.starts_with("err") || has_leader(value),
+        _ => name.starts_with("err") || mentions_leader(value),
     }
 }
 
-pub(crate) fn has_leader(flag: &str) -> bool {
+pub(crate) fn mentions_leader(flag: &str) -> bool {
     flag.to_lowercase().contains("leader")
 }
 
@@ -141,7 +140,7 @@ pub(crate) fn shards_in(name: &str, value: &str) -> Vec<u64> {
 /// list, which cannot show that a shard is missing.
 pub(crate) fn shard_items<'a>(name: &str, value: &'a str) -> Option<BTreeMap<u64, &'a str>> {
     let is_list = !value.starts_with('{');
-    let has_items = mentions_shard(leaf(name)) || is_list && leaf(name).contains("stat");
+    let has_items = mentions_shard(leaf_name(name)) || is_list && leaf_name(name).contains("stat");
     if !has_items {
         return None;
     }

@@ -22,10 +22,10 @@ use operations::{Operation, Operations};
 use transfers::Transfers;
 
 /// The number of shard transfers that rank above faults and other writes.
-const TOP_TRANSFERS: usize = 5;
+const PRIORITY_TRANSFERS: usize = 5;
 
 /// The number of recent writes that rank above the remaining transfers.
-const TOP_WRITES: usize = 2;
+const PRIORITY_WRITES: usize = 2;
 
 /// The number of recent state changes shown for a service without keys.
 const MAX_KEYLESS_CHANGES: usize = 3;
@@ -50,12 +50,11 @@ struct KeyHistory<'a> {
     groups: &'a Groups<'a>,
     ops: &'a Operations<'a>,
     target: TargetKey<'a>,
-    /// The operation with the wrong result, and the others on its key.
     wrong_op: Option<&'a Operation<'a>>,
-    others: Vec<&'a Operation<'a>>,
-    /// The writes that the result is wrong about, and their calls that a server has accepted.
-    suspects: Vec<&'a Operation<'a>>,
-    writers: Vec<usize>,
+    other_ops: Vec<&'a Operation<'a>>,
+    /// The writes that the result contradicts, and their accepted calls.
+    suspect_writes: Vec<&'a Operation<'a>>,
+    write_calls: Vec<usize>,
     transfers: Transfers,
 }
 
@@ -68,12 +67,13 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
         let shown_in_full = config_origin(run, &ops, num);
         return Some((shown_in_full.clone(), Evidence { shown_in_full, ..Evidence::default() }));
     }
-    let (wrong_op, others): (Vec<_>, Vec<_>) =
+    let (wrong_op, other_ops): (Vec<_>, Vec<_>) =
         ops.for_key(target.key).partition(|it| it.calls.contains(&target.read));
-    let suspects = ops.suspects(target.read, &others, finding);
-    let writers = Vec::from_iter(suspects.iter().flat_map(|write| ops.accepted(write)));
-    let transfers = transfers::find(run, &groups, &ops, target, suspects.first().copied());
-    if wrong_op.is_empty() && others.is_empty() && transfers.steps.is_empty() {
+    let suspect_writes = ops.suspect_writes(target.read, &other_ops, finding);
+    let write_calls =
+        Vec::from_iter(suspect_writes.iter().flat_map(|write| ops.accepted_calls(write)));
+    let transfers = transfers::find(run, &groups, &ops, target, suspect_writes.first().copied());
+    if wrong_op.is_empty() && other_ops.is_empty() && transfers.steps.is_empty() {
         return None;
     }
     let wrong_op = wrong_op.first().copied();
@@ -83,46 +83,47 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
         ops: &ops,
         target,
         wrong_op,
-        others,
-        suspects,
-        writers,
+        other_ops,
+        suspect_writes,
+        write_calls,
         transfers,
     };
-    let steps = history.ranked();
+    let steps = history.ranked_steps();
     let evidence = history.evidence(&steps);
     Some((steps, evidence))
 }
 
 impl KeyHistory<'_> {
     /// The order of this list is the ranking.
-    fn ranked(&mut self) -> Vec<usize> {
+    fn ranked_steps(&mut self) -> Vec<usize> {
         let TargetKey { key, read, .. } = self.target;
-        let key_steps = self.key_steps();
-        let since = key_steps.iter().copied().fold(read, usize::min);
+        let essential_steps = self.essential_steps();
+        let since = essential_steps.iter().copied().fold(read, usize::min);
         let deposed = self.deposed_leader_calls();
         let missed = if deposed.is_empty() { self.missed_request() } else { None };
-        let other_read = self.others.iter().rfind(|it| it.value.is_none() && it.last.is_some());
+        let other_read =
+            self.other_ops.iter().rfind(|it| it.value.is_none() && it.final_call.is_some());
         let top_transfers =
-            Vec::from_iter(self.transfers.steps.iter().copied().take(TOP_TRANSFERS));
-        let accepted = self.writers.iter().chain(&top_transfers);
+            Vec::from_iter(self.transfers.steps.iter().copied().take(PRIORITY_TRANSFERS));
+        let accepted = self.write_calls.iter().chain(&top_transfers);
         let recoveries =
             Vec::from_iter(accepted.flat_map(|&it| recovery_steps(self.run, it, since)));
         let mut steps = [
             vec![read],
-            self.recoveries_between_copies(),
-            key_steps,
+            self.recoveries_between_duplicates(),
+            essential_steps,
             Vec::from_iter(self.ops.write_to_other_key(read, key)),
             self.with_concurrent_steps(&deposed),
             recovery_steps(self.run, read, 0),
             Vec::from_iter(missed),
-            Vec::from_iter(other_read.and_then(|it| it.last)),
+            Vec::from_iter(other_read.and_then(|it| it.final_call)),
             top_transfers,
             self.changes(),
             recoveries,
             self.latest_writes(0),
-            self.faults(deposed.is_empty()),
+            self.fault_steps(deposed.is_empty()),
             self.transfers.steps.clone(),
-            self.latest_writes(TOP_WRITES),
+            self.latest_writes(PRIORITY_WRITES),
             self.ops.history(key),
         ]
         .concat();
@@ -134,18 +135,19 @@ impl KeyHistory<'_> {
         dedup_and_limit(steps)
     }
 
-    /// The wrong reply, the rest of its operation, and the writes that it is wrong about.
-    fn key_steps(&self) -> Vec<usize> {
+    /// The wrong reply, the rest of its operation, and the writes that it contradicts.
+    fn essential_steps(&self) -> Vec<usize> {
         let mut steps = vec![self.target.read];
-        for operation in self.wrong_op.iter().chain(&self.suspects) {
+        for operation in self.wrong_op.iter().chain(&self.suspect_writes) {
             steps.extend(self.ops.relevant_steps(operation));
         }
         steps
     }
 
     /// A server may forget a write between two copies of its request.
-    fn recoveries_between_copies(&self) -> Vec<usize> {
-        let calls = self.suspects.first().map(|it| self.ops.accepted(it)).unwrap_or_default();
+    fn recoveries_between_duplicates(&self) -> Vec<usize> {
+        let calls =
+            self.suspect_writes.first().map(|it| self.ops.accepted_calls(it)).unwrap_or_default();
         let ends = calls.iter().min().zip(calls.iter().max());
         ends.map(|(&first, &last)| recovery_steps(self.run, last, first)).unwrap_or_default()
     }
@@ -155,9 +157,9 @@ impl KeyHistory<'_> {
         // A test may use a clerk without recording its operations.
         let unrecorded =
             self.transfers.steps.iter().filter(|&&call| self.run[call].is_client_call());
-        let calls = self.writers.iter().chain(unrecorded.take(TOP_WRITES));
+        let calls = self.write_calls.iter().chain(unrecorded.take(PRIORITY_WRITES));
         let calls = calls.copied().chain([self.target.read]);
-        calls.filter(|&call| self.groups.is_after_election(call)).collect()
+        calls.filter(|&call| self.groups.is_answered_by_deposed(call)).collect()
     }
 
     fn with_concurrent_steps(&self, calls: &[usize]) -> Vec<usize> {
@@ -171,8 +173,8 @@ impl KeyHistory<'_> {
 
     /// A server that has missed one request of a client may drop the later ones.
     fn missed_request(&mut self) -> Option<usize> {
-        let mut earlier = self.ops.earlier_calls(self.suspects.first()?).take(MAX_CLIENT_OPS);
-        let call = earlier.find(|&it| self.groups.is_after_election(it))?;
+        let mut earlier = self.ops.earlier_calls(self.suspect_writes.first()?).take(MAX_CLIENT_OPS);
+        let call = earlier.find(|&it| self.groups.is_answered_by_deposed(it))?;
         self.transfers.remarks.insert(call, "an earlier request of the writer".to_owned());
         Some(call)
     }
@@ -182,21 +184,25 @@ impl KeyHistory<'_> {
         let KeyHistory { run, target, .. } = *self;
         let count = if target.has_keys { 1 } else { MAX_KEYLESS_CHANGES };
         let mut steps = Vec::from_iter(target.changes(run, target.read).rev().take(count));
-        for &call in &self.writers {
+        for &call in &self.write_calls {
             steps.extend(target.changes(run, call).find(|&change| change > call));
         }
         steps
     }
 
     fn latest_writes(&self, skipped: usize) -> Vec<usize> {
-        let writes = self.others.iter().rev().filter(|it| self.ops.has_effect(it));
-        writes.skip(skipped).take(TOP_WRITES).flat_map(|it| self.ops.accepted(it)).collect()
+        let writes = self.other_ops.iter().rev().filter(|it| self.ops.has_effect(it));
+        writes
+            .skip(skipped)
+            .take(PRIORITY_WRITES)
+            .flat_map(|it| self.ops.accepted_calls(it))
+            .collect()
     }
 
     /// The latest fault of each involved server, and optionally its latest cross-group call.
-    fn faults(&self, with_cross_group: bool) -> Vec<usize> {
+    fn fault_steps(&self, with_cross_group: bool) -> Vec<usize> {
         let mut steps = Vec::new();
-        for &call in [self.target.read].iter().chain(&self.writers) {
+        for &call in [self.target.read].iter().chain(&self.write_calls) {
             steps.extend(latest_fault(self.run, &self.run[call].party, self.run[call].t));
             steps.extend(self.groups.last_cross_group_call(call).filter(|_| with_cross_group));
         }
@@ -217,15 +223,15 @@ impl KeyHistory<'_> {
         }
         let calls = self.ops.for_key(target.key).flat_map(|operation| &operation.calls);
         rejected.extend(calls.filter(|&&call| self.ops.is_rejection(call)));
-        let mut life = target.metadata();
-        life.refused = rejected.iter().filter(|call| !steps.contains(call)).count();
+        let mut info = target.metadata();
+        info.refused = rejected.iter().filter(|call| !steps.contains(call)).count();
         let mut values =
-            Vec::from_iter(self.suspects.iter().flat_map(|it| it.value).map(Into::into));
+            Vec::from_iter(self.suspect_writes.iter().flat_map(|it| it.value).map(Into::into));
         // The change of a configuration keeps its number.
-        values.push(if life.has_keys { life.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
+        values.push(if info.has_keys { info.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
         let mut shown_in_full = vec![target.read];
-        shown_in_full.extend(self.suspects.iter().filter_map(|write| write.last));
-        Evidence { values, shown_in_full, remarks, life: Some(life), ..Evidence::default() }
+        shown_in_full.extend(self.suspect_writes.iter().filter_map(|write| write.final_call));
+        Evidence { values, shown_in_full, remarks, key_info: Some(info), ..Evidence::default() }
     }
 }
 
@@ -234,23 +240,24 @@ impl KeyHistory<'_> {
 fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
     let panic = run.steps.all.iter().position(|step| step.label == "panic")?;
     let latest = (0..panic).rfind(|&it| run[it].thread == run[panic].thread)?;
-    let latest = run.operation_of(run.shown_as(latest)).unwrap_or(latest);
+    let latest = run.operation_of(run.representative(latest)).unwrap_or(latest);
     let key = run[latest].key.as_deref().filter(|key| !key.is_empty())?;
     let ops = Operations::new(run, &Groups::new(run));
-    let (own, others): (Vec<_>, Vec<_>) =
+    let (own, other_ops): (Vec<_>, Vec<_>) =
         ops.for_key(key).partition(|it| run[it.start].party == run[panic].party);
     let own = &own[own.len().saturating_sub(MAX_CLIENT_OPS)..];
     let since = run[own.first()?.start].t;
     let mut steps = vec![panic];
     steps.extend(own.iter().rev().map(|it| it.start));
-    for write in own.iter().rev().filter(|it| it.value.is_some() || it.last.is_none()) {
+    for write in own.iter().rev().filter(|it| it.value.is_some() || it.final_call.is_none()) {
         steps.extend(ops.relevant_steps(write));
     }
-    let writes = others.iter().filter(|it| ops.has_effect(it)).flat_map(|it| ops.accepted(it));
+    let writes =
+        other_ops.iter().filter(|it| ops.has_effect(it)).flat_map(|it| ops.accepted_calls(it));
     steps.extend(writes.filter(|&call| run[call].t >= since));
     steps.extend(ops.history(key));
-    let life = TargetKey { key, has_keys: true, shard: run[latest].shard, read: latest }.metadata();
-    Some((dedup_and_limit(steps), Evidence { life: Some(life), ..Evidence::default() }))
+    let info = TargetKey { key, has_keys: true, shard: run[latest].shard, read: latest }.metadata();
+    Some((dedup_and_limit(steps), Evidence { key_info: Some(info), ..Evidence::default() }))
 }
 
 /// Returns the step in which a controller first shows a configuration, and the requests that were
@@ -261,8 +268,8 @@ fn config_origin(run: &Run, ops: &Operations, num: u64) -> Vec<usize> {
     let Some(made) = made else {
         return Vec::from_iter((0..run.stats.len()).find(|&it| has_configuration(&run[it], num)));
     };
-    let writes = ops.for_key("").filter(|it| it.value.is_some()).filter_map(|it| it.last);
-    let waiting = writes.filter(|&call| call < made && run[call].answered >= run[made].t);
+    let writes = ops.for_key("").filter(|it| it.value.is_some()).filter_map(|it| it.final_call);
+    let waiting = writes.filter(|&call| call < made && run[call].answered_at >= run[made].t);
     let mut steps = Vec::from_iter(waiting.chain([made]));
     steps.reverse();
     dedup_and_limit(steps)
@@ -332,17 +339,17 @@ impl<'a> TargetKey<'a> {
     }
 
     fn metadata(self) -> Life {
-        let mut life = Life::default();
-        life.key = self.key.to_owned();
-        life.has_keys = self.has_keys;
-        life.shard = self.shard;
-        life
+        let mut info = Life::default();
+        info.key = self.key.to_owned();
+        info.has_keys = self.has_keys;
+        info.shard = self.shard;
+        info
     }
 
     /// Returns the steps that change the key or its shard in the description of a call's server.
     fn changes(self, run: &Run, call: usize) -> impl DoubleEndedIterator<Item = usize> {
         let server = run[call].party.server();
-        run.distinct.iter().copied().filter(move |&index| {
+        run.distinct_steps.iter().copied().filter(move |&index| {
             let mut changes = run[index].changes.iter();
             changes.any(|(its, change, _)| Some(*its) == server && self.is_changed_by(change))
         })
@@ -362,11 +369,11 @@ impl<'a> TargetKey<'a> {
 
 /// Returns the call whose reply the check has rejected.
 pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
-    // A check that names servers has looked at them, and not at a reply.
+    // A check that names servers inspected their state, not a reply.
     if !finding.servers.is_empty() {
         return None;
     }
-    let failed = run.steps.failed().filter(|_| finding.kind != FailureKind::WrongHistory);
+    let failed = run.steps.failed_thread().filter(|_| finding.kind != FailureKind::WrongHistory);
     let key = finding.key.as_deref().map(payload::normalize_string);
     let calls = run.steps.all.iter().enumerate().filter_map(|(index, step)| {
         let call = step.call.as_ref().filter(|_| step.is_client_call())?;

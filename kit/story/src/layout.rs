@@ -7,7 +7,7 @@ use record::debug::{self, Part, Shape, string_at};
 use crate::payload::{SHORT_LIST_LEN, shorten};
 
 /// The size budget for each list: see [`shorten`].
-const LIST_LIMIT: usize = 20;
+const LIST_BYTES: usize = 20;
 
 /// How informative a field is. Fields with a low priority are dropped first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -27,23 +27,23 @@ pub(crate) enum Priority {
 #[derive(Default)]
 pub(crate) struct Layout {
     /// Each list of fields, with the fixed text before it.
-    lists: Vec<(String, Vec<(String, Priority)>)>,
+    segments: Vec<(String, Vec<(String, Priority)>)>,
 }
 
 impl Layout {
     /// Appends text that is never dropped.
     pub(crate) fn push_text(&mut self, words: impl Into<String>) {
-        self.lists.push((words.into(), Vec::new()));
+        self.segments.push((words.into(), Vec::new()));
     }
 
     /// Appends a field after the latest fixed text.
     pub(crate) fn push_field(&mut self, text: String, priority: Priority) {
-        self.lists.last_mut().expect("a phrase begins with words").1.push((text, priority));
+        self.segments.last_mut().expect("a phrase begins with words").1.push((text, priority));
     }
 
-    /// Replaces the paths of these files by their names. Values stay as they are.
-    pub(crate) fn shorten_files(&mut self, files: &[(&str, &str)]) {
-        for (words, _) in &mut self.lists {
+    /// Replaces these paths by their file names, except inside field values.
+    pub(crate) fn shorten_paths(&mut self, files: &[(&str, &str)]) {
+        for (words, _) in &mut self.segments {
             for (path, name) in files {
                 *words = words.replace(path, name);
             }
@@ -51,9 +51,9 @@ impl Layout {
     }
 
     /// Renders the fields for which `shown(list, index)` returns text, and `..` for the rest.
-    fn write<'a>(&self, shown: &dyn Fn(usize, usize) -> Option<&'a str>) -> String {
+    fn render_selected<'a>(&self, shown: &dyn Fn(usize, usize) -> Option<&'a str>) -> String {
         let mut text = String::new();
-        for (list, (words, fields)) in self.lists.iter().enumerate() {
+        for (list, (words, fields)) in self.segments.iter().enumerate() {
             let mut kept: Vec<_> = (0..fields.len()).filter_map(|at| shown(list, at)).collect();
             if kept.len() < fields.len() {
                 kept.push("..");
@@ -66,21 +66,21 @@ impl Layout {
 
     /// Returns the text with all fields.
     pub(crate) fn render(&self, form: &dyn Fn(&str) -> String) -> String {
-        let lists = self.lists.iter().map(|(_, fields)| fields);
+        let segments = self.segments.iter().map(|(_, fields)| fields);
         let forms: Vec<Vec<_>> =
-            lists.map(|it| it.iter().map(|it| form(&it.0)).collect()).collect();
-        self.write(&|list, at| Some(&forms[list][at]))
+            segments.map(|it| it.iter().map(|it| form(&it.0)).collect()).collect();
+        self.render_selected(&|list, at| Some(&forms[list][at]))
     }
 
     /// Counts the lines for all fields of at least this priority, with long values collapsed.
     pub(crate) fn height(&self, min: Priority, width: usize) -> usize {
         let mut forms = Vec::new();
-        for (_, fields) in &self.lists {
-            let short = fields.iter().map(|(text, _)| shorten(&collapse(text), LIST_LIMIT, &[]));
+        for (_, fields) in &self.segments {
+            let short = fields.iter().map(|(text, _)| shorten(&collapse(text), LIST_BYTES, &[]));
             forms.push(Vec::from_iter(short));
         }
-        let text = self.write(&|list, at| {
-            (self.lists[list].1[at].1 >= min).then_some(forms[list][at].as_str())
+        let text = self.render_selected(&|list, at| {
+            (self.segments[list].1[at].1 >= min).then_some(forms[list][at].as_str())
         });
         wrap(&text, width).len()
     }
@@ -90,12 +90,12 @@ impl Layout {
     pub(crate) fn fit(&self, lines: usize, width: usize, wanted: &[String]) -> String {
         let mut order = Vec::new();
         let mut shown = Vec::new();
-        for (list, (_, fields)) in self.lists.iter().enumerate() {
+        for (list, (_, fields)) in self.segments.iter().enumerate() {
             shown.push(vec![None; fields.len()]);
             for (at, (text, priority)) in fields.iter().enumerate() {
                 let forms = [
-                    shorten(text, LIST_LIMIT, wanted),
-                    shorten(&collapse(text), LIST_LIMIT, wanted),
+                    shorten(text, LIST_BYTES, wanted),
+                    shorten(&collapse(text), LIST_BYTES, wanted),
                 ];
                 // Structs mostly begin with what matters most.
                 order.push((Reverse(*priority), at, list, forms));
@@ -108,7 +108,7 @@ impl Layout {
                 shown[*list][*at] = form.map(String::as_str);
             }
         }
-        let mut best = self.write(&|list, at| shown[list][at]);
+        let mut best = self.render_selected(&|list, at| shown[list][at]);
         let lines = lines.max(wrap(&best, width).len());
         // A long value must not crowd out other fields, unless it is involved in the failure.
         let mut tries = Vec::new();
@@ -120,7 +120,7 @@ impl Layout {
         for (at, list, forms) in tries {
             for form in forms {
                 let before = shown[*list][*at].replace(form);
-                let text = self.write(&|list, at| shown[list][at]);
+                let text = self.render_selected(&|list, at| shown[list][at]);
                 if wrap(&text, width).len() <= lines {
                     best = text;
                     break;
@@ -137,7 +137,7 @@ pub(crate) fn collapse(field: &str) -> String {
     let mut text = field.to_owned();
     for part in debug::parse(field).iter().flat_map(|item| &item.parts) {
         if let Part::Group(group) = part
-            && group.text.len() > if group.brackets[0] == "[" { SHORT_LIST_LEN } else { LIST_LIMIT }
+            && group.text.len() > if group.brackets[0] == "[" { SHORT_LIST_LEN } else { LIST_BYTES }
         {
             let [open, close] = group.brackets;
             // The length of a list that is cut off is unknown.

@@ -11,7 +11,7 @@ use crate::heuristics;
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
 pub(crate) const SHORT_LIST_LEN: usize = 30;
 
-/// Returns a key or a value as the steps have it. Messages keep only the ends of a long string.
+/// Formats a key or value as it appears in steps. Messages keep only the ends of a long string.
 pub(crate) fn normalize_string(string: &str) -> String {
     let begin = printing::prefix(string, 1000);
     let text = plain(&serde_json::Value::from(begin).to_string());
@@ -31,7 +31,7 @@ pub(crate) fn strings(mut text: &str) -> impl Iterator<Item = &str> {
 /// Returns what may be a key in a message or a state: strings, the parts of raw bytes, and the keys
 /// of maps that [`message`] has written without quotes.
 pub(crate) fn keys(text: &str) -> impl Iterator<Item = &str> {
-    // In raw bytes, the length of the next string may look like a sign.
+    // In raw bytes, the next string's length prefix may look like punctuation.
     let parts = strings(text).filter(|string| string.contains('·')).flat_map(|it| it.split('·'));
     let parts = parts.map(|part| part.strip_suffix(|c| !is_in_name(c)).unwrap_or(part));
     let entries =
@@ -40,7 +40,6 @@ pub(crate) fn keys(text: &str) -> impl Iterator<Item = &str> {
     strings(text).chain(parts).chain(names.filter(|name| !name.is_empty()))
 }
 
-/// Returns whether [`keys`] finds a key.
 pub(crate) fn has_key(text: &str, key: &str) -> bool {
     text.contains(key) && keys(text).any(|found| found == key)
 }
@@ -72,7 +71,7 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
 
 /// Returns how often the strings of a text have a value. A short value would occur by chance
 /// inside of others, so it must be a whole string or a whole part of raw bytes.
-fn count(text: &str, value: &str) -> usize {
+fn count_mentions(text: &str, value: &str) -> usize {
     match value.len() {
         0 => 0,
         1..=3 => strings(text).flat_map(|it| it.split('·')).filter(|part| *part == value).count(),
@@ -80,16 +79,15 @@ fn count(text: &str, value: &str) -> usize {
     }
 }
 
-/// Returns whether [`count`] finds a value.
 pub(crate) fn mentions(text: &str, value: &str) -> bool {
-    count(text, value) > 0
+    count_mentions(text, value) > 0
 }
 
 /// Truncates the lists, maps and strings in a text, but keeps all fields. A list keeps its first
 /// items up to `budget / 4` bytes, its last ones up to `budget`, and a few with a `wanted` value.
 pub fn shorten(text: &str, budget: usize, wanted: &[String]) -> String {
     let abbreviator = Abbreviator { budget, wanted };
-    Vec::from_iter(debug::parse(text).iter().map(|item| abbreviator.item(item))).join(",")
+    Vec::from_iter(debug::parse(text).iter().map(|item| abbreviator.shorten_item(item))).join(",")
 }
 
 struct Abbreviator<'a> {
@@ -98,17 +96,17 @@ struct Abbreviator<'a> {
 }
 
 impl Abbreviator<'_> {
-    fn item(&self, item: &Item) -> String {
+    fn shorten_item(&self, item: &Item) -> String {
         let short = |part: &Part| match part {
             Part::Plain(text) => (*text).to_owned(),
-            Part::Quoted(text) => self.string(text),
-            Part::Group(group) => self.group(group),
+            Part::Quoted(text) => self.shorten_string(text),
+            Part::Group(group) => self.shorten_group(group),
         };
         item.parts.iter().map(short).collect()
     }
 
     /// A long string keeps its ends, and what is between the first and the last wanted value.
-    fn string(&self, text: &str) -> String {
+    fn shorten_string(&self, text: &str) -> String {
         let kept = (self.budget / 4).max(20);
         let short = without_middle(text, kept);
         let is_hidden =
@@ -127,14 +125,14 @@ impl Abbreviator<'_> {
     }
 
     /// A long list has a count in place of the items that it leaves out.
-    fn group(&self, group: &Group) -> String {
-        let items = Vec::from_iter(group.items.iter().map(|item| self.item(item)));
+    fn shorten_group(&self, group: &Group) -> String {
+        let items = Vec::from_iter(group.items.iter().map(|item| self.shorten_item(item)));
         let first = count_fitting(items.iter(), self.budget / 4);
         let last = items.len().saturating_sub(count_fitting(items.iter().rev(), self.budget));
         // The fields of a message are in braces without a name, but they are few.
         let has_fields = group.brackets[0] == "{" && items.len() <= 8 && items[0].contains('=');
         let is_long = group.shape == Shape::List && !has_fields && last > first + 1;
-        // Each of the owners of the shards matters.
+        // Never truncate a shard-to-group assignment.
         let is_small = |item: &String| item.trim().trim_start_matches('…').len() <= KNOWN_BY;
         let shards = *heuristics::SHARD_COUNTS.end();
         let is_few = items.len() <= shards && self.budget > shards && items.iter().all(is_small);

@@ -49,7 +49,7 @@ pub fn refusal(reply: &str) -> Option<&str> {
 pub(crate) fn is_wrong_leader(json: &str) -> bool {
     let reply = crate::message(json);
     reply == heuristics::EMPTY_ERROR
-        || Rejections::default().flags(&reply).into_iter().any(heuristics::has_leader)
+        || Rejections::default().flags(&reply).into_iter().any(heuristics::mentions_leader)
 }
 
 /// Returns the fields whose value is one word, and the names of variants that hold no string.

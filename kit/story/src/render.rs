@@ -13,12 +13,12 @@ use crate::steps::{Kind, Party, Step, Steps};
 use crate::{collections, heuristics};
 
 /// The size budget for each list in a step: see [`shorten`].
-const LIST_LIMIT: usize = 50;
+const LIST_BYTES: usize = 50;
 
 /// The larger budget for each list in a key call, or in an oversized state.
-pub(crate) const WIDE_LIMIT: usize = 80;
+pub(crate) const WIDE_LIST_BYTES: usize = 80;
 
-const END_CHARS: usize = 110;
+const HEAD_TAIL_CHARS: usize = 110;
 
 const MAX_CHANGES_PER_STEP: usize = 8;
 
@@ -32,15 +32,13 @@ const CONTEXT_LINES: usize = 9;
 /// The line budget for a key history, which shows no states.
 pub(crate) const KEY_HISTORY_LINES: usize = 16;
 
-/// The number of top-ranked steps that get twice the space in a report.
-const TOP_STEPS: usize = 2;
+const DOUBLE_HEIGHT_STEPS: usize = 2;
 
 /// The longest line. A report indents it by four more columns.
 pub(crate) const WIDTH: usize = 96;
 
-/// The columns before the text of a step, and before that of a state.
-const STEP_MARGIN: usize = 15;
-const STATE_MARGIN: usize = 16;
+const STEP_INDENT: usize = 15;
+const STATE_INDENT: usize = 16;
 
 /// How much of a trace summary to print.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,41 +49,43 @@ pub enum Length {
     Whole,
 }
 
-pub(crate) fn seconds(nanos: u64) -> String {
+pub(crate) fn fmt_secs(nanos: u64) -> String {
     format!("{:.3}", nanos as f64 / 1e9)
 }
 
 pub(crate) fn build_summary(run: &Run, chosen: &[usize], evidence: &Evidence) -> Story {
     let wanted = &evidence.values;
-    let files = distinct_files(run);
+    let files = unambiguous_file_names(run);
     let mut story = Story::default();
     for (rank, &index) in chosen.iter().enumerate() {
         let mut passage = format_step(run, index, evidence);
-        let lines = if rank < TOP_STEPS { 2 } else { 1 };
+        let lines = if rank < DOUBLE_HEIGHT_STEPS { 2 } else { 1 };
         let mut layouts = layout_step(run, index, evidence, &constant_fields(run, &run[index]));
         for layout in &mut layouts {
-            layout.shorten_files(&files);
+            layout.shorten_paths(&files);
         }
         let [what, changes] = layouts;
         // Any argument that varies may be the one that a handler has got wrong.
-        let height = what.height(Priority::Normal, WIDTH - STEP_MARGIN).clamp(lines, 2);
+        let height = what.height(Priority::Normal, WIDTH - STEP_INDENT).clamp(lines, 2);
         passage.brief = if evidence.shown_in_full.contains(&index) {
-            what.render(&|field| without_middle(&shorten(field, WIDE_LIMIT, wanted), END_CHARS))
+            what.render(&|field| {
+                without_middle(&shorten(field, WIDE_LIST_BYTES, wanted), HEAD_TAIL_CHARS)
+            })
         } else {
-            what.fit(height, WIDTH - STEP_MARGIN, wanted)
+            what.fit(height, WIDTH - STEP_INDENT, wanted)
         };
         // A new channel, such as that of a waiting handler, shows nothing but `Sender { .. }`.
         let mut changed = run[index].changes.iter();
         if !changed.all(|(_, it, _)| it.old.is_empty() && it.new.contains("Sender { .. }")) {
-            passage.brief += &format!("\n{}", changes.fit(lines, WIDTH - STEP_MARGIN - 2, wanted));
+            passage.brief += &format!("\n{}", changes.fit(lines, WIDTH - STEP_INDENT - 2, wanted));
         }
         passage.rank = rank;
         story.steps.push(passage);
     }
     story.steps.sort_by_key(|passage| passage.number);
-    story.left_out = run.steps.all.iter().filter(|step| !step.is_obsolete).count() - chosen.len();
+    story.left_out = run.steps.all.iter().filter(|step| !step.is_superseded).count() - chosen.len();
     story.end = run.steps.end;
-    story.life.clone_from(&evidence.life);
+    story.life.clone_from(&evidence.key_info);
     let names = run.steps.servers.iter().filter_map(|(&id, it)| Some((id, it.name.clone()?)));
     story.names = names.collect();
     story.states = format_states(run, chosen, evidence);
@@ -94,7 +94,7 @@ pub(crate) fn build_summary(run: &Run, chosen: &[usize], evidence: &Evidence) ->
 }
 
 /// Returns the path and the name of each file that changes states, unless two have this name.
-fn distinct_files(run: &Run) -> Vec<(&str, &str)> {
+fn unambiguous_file_names(run: &Run) -> Vec<(&str, &str)> {
     let sites = run.steps.all.iter().flat_map(|step| &step.sites);
     let paths = collections::set(sites.filter_map(|site| Some(site.rsplit_once(':')?.0)));
     let mut files = Vec::new();
@@ -112,7 +112,7 @@ fn format_step(run: &Run, index: usize, evidence: &Evidence) -> Passage {
     let step = &run[index];
     let wanted = &evidence.values;
     let texts = layout_step(run, index, evidence, &[]).map(|layout| {
-        layout.render(&|field| without_middle(&shorten(field, LIST_LIMIT, wanted), END_CHARS))
+        layout.render(&|field| without_middle(&shorten(field, LIST_BYTES, wanted), HEAD_TAIL_CHARS))
     });
     let mut passage = Passage::default();
     passage.t = step.t;
@@ -169,7 +169,7 @@ fn layout_step(run: &Run, index: usize, evidence: &Evidence, constant: &[&str]) 
             (head.clone(), fields(&run[*arrival].text))
         }
         (None, None) => {
-            (without_middle(&shorten(&step.text, LIST_LIMIT, wanted), END_CHARS), Vec::new())
+            (without_middle(&shorten(&step.text, LIST_BYTES, wanted), HEAD_TAIL_CHARS), Vec::new())
         }
     };
     let mut layout = Layout::default();
@@ -207,20 +207,20 @@ fn layout_step(run: &Run, index: usize, evidence: &Evidence, constant: &[&str]) 
 fn remarks(run: &Run, index: usize, evidence: &Evidence) -> Vec<String> {
     let step = &run[index];
     let mut all = Vec::from_iter(evidence.remarks.get(&index).cloned());
-    if let Some(size) = step.snapshot.filter(|_| evidence.life.is_some()) {
+    if let Some(size) = step.snapshot.filter(|_| evidence.key_info.is_some()) {
         let verb = if step.kind == Kind::Restart { "that save had" } else { "saves" };
         all.push(format!("{verb} a snapshot of {size} bytes"));
     }
     // A key history already lists the relevant repetitions.
-    let is_listed = evidence.life.is_some() && step.kind == Kind::Arrival;
-    let repeated = run.stats[index].repeated.filter(|_| !is_listed);
-    let lost = run.stats[index].lost + u32::from(step.is_lost());
+    let is_listed = evidence.key_info.is_some() && step.kind == Kind::Arrival;
+    let repeated = run.stats[index].repetitions.filter(|_| !is_listed);
+    let lost = run.stats[index].lost_repetitions + u32::from(step.is_lost());
     let is_mixed = step.kind == Kind::Arrival
         && repeated.is_some_and(|(count, _)| (1..=count).contains(&lost));
     all.extend(delivery_remarks(&run.steps, index, is_mixed));
     if let Some((count, last)) = repeated {
         let lost = if is_mixed { format!(", {lost} with a lost reply") } else { String::new() };
-        all.push(format!("{} times until {}{lost}", count + 1, seconds(run[last].t)));
+        all.push(format!("{} times until {}{lost}", count + 1, fmt_secs(run[last].t)));
     }
     all
 }
@@ -240,14 +240,14 @@ pub(crate) fn delivery_remarks(steps: &Steps, index: usize, is_mixed: bool) -> V
             all.push(if has_failed { "never arrives" } else { "has not arrived" }.to_owned());
         }
         Some(call) if call.is_copy => {
-            all.push(format!("the network's copy of a request of {}", seconds(call.since)));
+            all.push(format!("the network's copy of a request of {}", fmt_secs(call.since)));
         }
-        Some(call) if step.is_stale() => all.push(format!("sent at {}", seconds(call.since))),
+        Some(call) if step.is_stale() => all.push(format!("sent at {}", fmt_secs(call.since))),
         Some(_) => {}
         None => {
-            let since = steps.late_since(index);
+            let since = steps.late_send_time(index);
             all.extend(
-                since.map(|since| format!("late: the request was sent at {}", seconds(since))),
+                since.map(|since| format!("late: the request was sent at {}", fmt_secs(since))),
             );
         }
     }
@@ -260,11 +260,11 @@ pub(crate) fn delivery_remarks(steps: &Steps, index: usize, is_mixed: bool) -> V
         (Kind::Arrival, None, _) => all.push("no reply".to_owned()),
         _ if is_mixed => {}
         (Kind::Arrival, Some(_), _) if step.is_lost() => all.push("reply lost".to_owned()),
-        (_, Some(_), _) if step.answered > step.t + LATE_NANOS => {
-            all.push(format!("answered at {}", seconds(step.answered)));
+        (_, Some(_), _) if step.answered_at > step.t + LATE_NANOS => {
+            all.push(format!("answered at {}", fmt_secs(step.answered_at)));
         }
         (_, Some(_), Some((t, true))) if t > step.t + LATE_NANOS => {
-            all.push(format!("reply arrives at {}", seconds(t)));
+            all.push(format!("reply arrives at {}", fmt_secs(t)));
         }
         _ => {}
     }
@@ -349,14 +349,14 @@ fn format_states(run: &Run, chosen: &[usize], evidence: &Evidence) -> Vec<(u64, 
             let text = format!("{name}={}", payload::plain_field(name, value));
             layout.push_field(text, if is_common { Priority::Low } else { Priority::Normal });
         }
-        states.push((*id, layout.fit(MAX_STATES / servers.len(), WIDTH - STATE_MARGIN, wanted)));
+        states.push((*id, layout.fit(MAX_STATES / servers.len(), WIDTH - STATE_INDENT, wanted)));
     }
     states
 }
 
 fn step_lines(passage: &Passage, text: &str, mark: char, width: usize) -> Vec<String> {
     let number = format!("{mark}{:5}", passage.number);
-    let head = format!("{:>6} {:>7} ", number.trim_start(), seconds(passage.t));
+    let head = format!("{:>6} {:>7} ", number.trim_start(), fmt_secs(passage.t));
     let indents = [head.clone(), " ".repeat(head.len() + 2)];
     indents.iter().zip(text.lines()).flat_map(|(head, text)| indented(head, text, width)).collect()
 }
@@ -366,7 +366,7 @@ fn indented(head: &str, text: &str, width: usize) -> Vec<String> {
     wrap_after(head, text, head.len(), width)
 }
 
-fn passage_lines(story: &Story, passage: &Passage, length: Length) -> Vec<String> {
+fn marked_step_lines(story: &Story, passage: &Passage, length: Length) -> Vec<String> {
     let is_brief = length == Length::Core && !passage.brief.is_empty();
     let text = if is_brief { &passage.brief } else { &passage.text };
     let is_deciding = story.deciding.is_some_and(|(from, to)| (from..=to).contains(&passage.t));
@@ -388,12 +388,12 @@ fn lines_within(story: &Story, length: Length, max_lines: usize) -> Vec<String> 
         return story.account.clone();
     }
     if let Some(stretch) = &story.stretch {
-        return crate::progress::lines(story, stretch, length);
+        return crate::no_progress::lines(story, stretch, length);
     }
     let mut states = Vec::new();
     for (id, state) in &story.states {
         let seen = story.seen.iter().find(|(server, _)| server == id);
-        let time = seconds(seen.map_or(story.end, |(_, t)| *t));
+        let time = fmt_secs(seen.map_or(story.end, |(_, t)| *t));
         states.extend(indented(&format!("S{id} at {time}: "), state, WIDTH));
     }
     let mut shown = Vec::from_iter(&story.steps);
@@ -401,7 +401,7 @@ fn lines_within(story: &Story, length: Length, max_lines: usize) -> Vec<String> 
         shown.sort_by_key(|passage| passage.rank);
         let mut used = states.len();
         shown.retain(|passage| {
-            let more = passage_lines(story, passage, length).len();
+            let more = marked_step_lines(story, passage, length).len();
             let fits = used + more <= max_lines || used == states.len();
             used += if fits { more } else { 0 };
             fits
@@ -413,7 +413,7 @@ fn lines_within(story: &Story, length: Length, max_lines: usize) -> Vec<String> 
     }
     let left_out = story.left_out + story.steps.len() - shown.len();
     let mut lines = vec![match &story.life {
-        Some(life) => heading(life, left_out),
+        Some(life) => key_history_heading(life, left_out),
         None => format!("a selection of the steps ({left_out} others are left out):"),
     }];
     let servers = collections::set(shown.iter().flat_map(|passage| &passage.servers));
@@ -423,14 +423,14 @@ fn lines_within(story: &Story, length: Length, max_lines: usize) -> Vec<String> 
         lines.extend(indented("  ", &names.join(", "), WIDTH));
     }
     for passage in shown {
-        lines.extend(passage_lines(story, passage, length));
+        lines.extend(marked_step_lines(story, passage, length));
     }
     lines.extend(states);
     lines
 }
 
-fn heading(life: &Life, left_out: usize) -> String {
-    let key = without_middle(&escaped(&life.key), LIST_LIMIT / 2);
+fn key_history_heading(life: &Life, left_out: usize) -> String {
+    let key = without_middle(&escaped(&life.key), LIST_BYTES / 2);
     let shard = life.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
     if key.is_empty() && !life.has_keys {
         return format!("the latest operations ({left_out} other steps are left out):");

@@ -26,10 +26,9 @@ pub(crate) struct Run {
     pub(crate) service_start: usize,
     /// The steps of each party in the order of time, without repetitions.
     pub(crate) by_party: BTreeMap<Party, Vec<usize>>,
-    /// The steps without repetitions.
-    pub(crate) distinct: Vec<usize>,
+    pub(crate) distinct_steps: Vec<usize>,
     /// In how many of these each pattern and each token occurs.
-    patterns: BTreeMap<u64, u32>,
+    pattern_counts: BTreeMap<u64, u32>,
     tokens: BTreeMap<u64, u32>,
 }
 
@@ -39,15 +38,14 @@ pub(crate) struct StepStats {
     /// The step number shown in reports, from 1.
     pub(crate) number: usize,
     /// The earlier step that it repeats, without an effect.
-    pub(crate) original: Option<usize>,
+    pub(crate) repeat_of: Option<usize>,
     /// How often later steps repeat it, and the last of them.
-    pub(crate) repeated: Option<(u32, usize)>,
+    pub(crate) repetitions: Option<(u32, usize)>,
     /// How many of these have been lost, or have lost their replies.
-    pub(crate) lost: u32,
+    pub(crate) lost_repetitions: u32,
     /// A hash shared by steps that differ only in their values.
     pub(crate) pattern: u64,
-    /// Whether this is its party's first step with this pattern.
-    is_first: bool,
+    is_first_of_pattern: bool,
     pub(crate) tokens: BTreeSet<u64>,
 }
 
@@ -58,7 +56,6 @@ pub(crate) fn hash(value: impl Hash) -> u64 {
 }
 
 impl Step {
-    /// Returns the parties that take part.
     pub(crate) fn parties(&self) -> impl Iterator<Item = &Party> {
         let caller = self.call.as_ref().map(|call| &call.caller);
         let all = [Some(&self.party), caller.filter(|caller| **caller != self.party)];
@@ -75,7 +72,7 @@ impl Step {
         self.call.as_ref().is_some_and(|call| call.caller.server().is_none())
     }
 
-    /// Returns whether the request is a copy, or has been on its way for long.
+    /// Returns whether the request is a duplicate or arrived late.
     pub(crate) fn is_stale(&self) -> bool {
         self.call.as_ref().is_some_and(|call| call.is_copy || self.t > call.since + LATE_NANOS)
     }
@@ -98,9 +95,8 @@ impl Step {
 }
 
 impl Steps {
-    /// Returns when the message of a step was sent, if it has been on its way for long. For a reply,
-    /// this is the time of its request.
-    pub(crate) fn late_since(&self, index: usize) -> Option<u64> {
+    /// Returns when a late message was sent. For a reply, this is the time of its request.
+    pub(crate) fn late_send_time(&self, index: usize) -> Option<u64> {
         let arrival = match self.all[index].continuation {
             Some((_, arrival, true)) => arrival,
             _ => index,
@@ -117,12 +113,12 @@ impl Run {
             service_start: steps.all.iter().rposition(|it| it.label == NEW_SERVICE).unwrap_or(0),
             steps,
             by_party: BTreeMap::new(),
-            distinct: Vec::new(),
-            patterns: BTreeMap::new(),
+            distinct_steps: Vec::new(),
+            pattern_counts: BTreeMap::new(),
             tokens: BTreeMap::new(),
         };
         run.find_repetitions();
-        for &index in &run.distinct {
+        for &index in &run.distinct_steps {
             for party in run.steps.all[index].parties() {
                 run.by_party.entry(party.clone()).or_default().push(index);
             }
@@ -133,14 +129,14 @@ impl Run {
     /// Prepares [`rarity`](Self::rarity) and [`similarity`](Self::similarity). This reads all texts.
     pub(crate) fn count_frequencies(&mut self) {
         let mut seen = BTreeSet::new();
-        for &index in &self.distinct {
+        for &index in &self.distinct_steps {
             let step = &self.steps.all[index];
             let stats = &mut self.stats[index];
             stats.pattern = step.pattern();
-            stats.is_first = seen.insert((stats.pattern, &step.party));
+            stats.is_first_of_pattern = seen.insert((stats.pattern, &step.party));
             stats.tokens =
                 step.texts().flat_map(payload::tokens).take(MAX_TOKENS).map(hash).collect();
-            *self.patterns.entry(stats.pattern).or_default() += 1;
+            *self.pattern_counts.entry(stats.pattern).or_default() += 1;
             stats.tokens.iter().for_each(|&token| *self.tokens.entry(token).or_default() += 1);
         }
     }
@@ -151,7 +147,7 @@ impl Run {
         let mut latest = BTreeMap::new();
         let changing = self.steps.all.iter().filter(|step| !step.changes.is_empty());
         let with_effect = collections::set(changing.flat_map(|step| &step.causes));
-        let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_obsolete);
+        let steps = self.steps.all.iter().enumerate().filter(|(_, step)| !step.is_superseded);
         for (number, (index, step)) in (1..).zip(steps) {
             self.stats[index].number = number;
             let operation = self.operation_of(index);
@@ -169,14 +165,14 @@ impl Run {
             let is_idle = step.changes.is_empty() && !with_effect.contains(&index);
             match latest.get(&link) {
                 Some(&(same, first)) if same == texts && can_repeat && is_idle => {
-                    self.stats[index].original = Some(first);
-                    self.stats[first].lost += u32::from(step.is_lost());
-                    let repeated = &mut self.stats[first].repeated;
+                    self.stats[index].repeat_of = Some(first);
+                    self.stats[first].lost_repetitions += u32::from(step.is_lost());
+                    let repeated = &mut self.stats[first].repetitions;
                     *repeated = Some((repeated.map_or(1, |(count, _)| count + 1), index));
                 }
                 _ => {
                     latest.insert(link, (texts, index));
-                    self.distinct.push(index);
+                    self.distinct_steps.push(index);
                 }
             }
         }
@@ -188,23 +184,24 @@ impl Run {
         causes.rev().find(|&cause| self[cause].kind == Kind::Operation)
     }
 
-    /// Returns the step that represents this one in a report.
-    pub(crate) fn shown_as(&self, index: usize) -> usize {
-        let index = if self[index].is_obsolete { self[index].causes[0] } else { index };
-        self.stats[index].original.unwrap_or(index)
+    pub(crate) fn representative(&self, index: usize) -> usize {
+        let index = if self[index].is_superseded { self[index].causes[0] } else { index };
+        self.stats[index].repeat_of.unwrap_or(index)
     }
 
     /// Returns 1 for a step that is the only one with its pattern, and less for a common one.
     pub(crate) fn rarity(&self, index: usize) -> f64 {
-        let stats = &self.stats[self.shown_as(index)];
-        let rarity = f64::from(self.patterns[&stats.pattern]).powf(-0.5);
-        if stats.is_first { rarity.max(0.6) } else { rarity }
+        let stats = &self.stats[self.representative(index)];
+        let rarity = f64::from(self.pattern_counts[&stats.pattern]).powf(-0.5);
+        if stats.is_first_of_pattern { rarity.max(0.6) } else { rarity }
     }
 
     /// Returns the fraction of these tokens that a step contains. Rare tokens weigh more.
     pub(crate) fn similarity(&self, tokens: &BTreeSet<u64>, index: usize) -> f64 {
         let weight = |token: &u64| match self.tokens.get(token) {
-            Some(&count) => (1.0 + self.distinct.len() as f64 / f64::from(count)).ln().powi(2),
+            Some(&count) => {
+                (1.0 + self.distinct_steps.len() as f64 / f64::from(count)).ln().powi(2)
+            }
             None => 0.0,
         };
         let common: f64 = tokens.intersection(&self.stats[index].tokens).map(weight).sum();

@@ -24,12 +24,12 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
     let mut chosen = Vec::new();
     let mut new = evidence.scores.clone();
     // Show a short run in full: what a server never learned matters too.
-    if run.distinct.len() <= MAX_STEPS && !evidence.is_complete {
-        new.extend(run.distinct.iter().map(|&index| (index, UNRELATED_SCORE)));
+    if run.distinct_steps.len() <= MAX_STEPS && !evidence.skips_causes {
+        new.extend(run.distinct_steps.iter().map(|&index| (index, UNRELATED_SCORE)));
     }
     while chosen.len() < MAX_STEPS {
         // Only a leaked thread can make an earlier service matter.
-        new.retain(|&(index, _)| index >= run.service_start || evidence.is_complete);
+        new.retain(|&(index, _)| index >= run.service_start || evidence.skips_causes);
         for (index, likelihood) in new {
             let known: &mut f64 = scores.entry(index).or_default();
             *known = known.max(likelihood);
@@ -46,9 +46,11 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
         }
         let (Some(index), _) = best else { break };
         chosen.push(index);
-        new = if evidence.is_complete { Vec::new() } else { causes::likely_causes(run, index) };
+        new = if evidence.skips_causes { Vec::new() } else { causes::likely_causes(run, index) };
         new.iter_mut().for_each(|candidate| candidate.1 *= scores[&index].min(1.0));
-        new.extend(run[index].context.iter().map(|&needed| (run.shown_as(needed), MUST_SHOW)));
+        new.extend(
+            run[index].context_steps.iter().map(|&needed| (run.representative(needed), MUST_SHOW)),
+        );
     }
     chosen
 }
@@ -70,7 +72,7 @@ fn score(run: &Run, index: usize, likelihood: f64, chosen: &[usize]) -> f64 {
         Kind::Operation => 0.1,
         _ => 0.85,
     };
-    let pattern = |index| run.stats[run.shown_as(index)].pattern;
+    let pattern = |index| run.stats[run.representative(index)].pattern;
     let sameness = chosen.iter().map(|&other| match &run[other] {
         _ if pattern(other) == pattern(index) => 0.72,
         other if other.label == step.label => 0.9,

@@ -6,16 +6,16 @@ use serde_json::{Value, json};
 use story::{Length, Steps, Told};
 
 /// S0 and S1 are one group, and S2 is another one. Events come a millisecond apart.
-struct Run {
+struct TraceBuilder {
     steps: Steps,
     t: u64,
     /// The thread of the client.
     thread: u64,
 }
 
-impl Run {
+impl TraceBuilder {
     fn new() -> Self {
-        let mut run = Run { steps: Steps::until(u64::from(u32::MAX)), t: 0, thread: 0 };
+        let mut run = TraceBuilder { steps: Steps::until(u64::from(u32::MAX)), t: 0, thread: 0 };
         for (peer, name) in ["a-0", "a-1", "b-0"].into_iter().enumerate() {
             run.add(None, json!({"kind": "name", "peer": peer, "text": name}));
         }
@@ -44,7 +44,7 @@ impl Run {
         self.add(from, event);
     }
 
-    fn begin(&mut self, key: &str, value: &str) {
+    fn begin_operation(&mut self, key: &str, value: &str) {
         self.add(None, json!({"kind": "operation", "text": "an operation"}));
         let text = format!("{key}{value}");
         let is_write = !value.is_empty();
@@ -64,7 +64,7 @@ impl Run {
 
     /// The key `k` is in shard 7. The client first asks S1, which rejects the request.
     fn operation(&mut self, to: u64, value: &str, reply: &str) {
-        self.begin("k", value);
+        self.begin_operation("k", value);
         self.add(None, json!({"kind": "shard", "shard": 7}));
         let request = format!(r#"Db.Ask {{"name":"k","data":"{value}"}}"#);
         self.call(None, 1, &request, r#"{"status":"NotMe","data":""}"#);
@@ -75,7 +75,7 @@ impl Run {
 
 #[test]
 fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(0, "precious", "");
     run.call(Some(2), 0, r#"Db.Pull {"part":7,"epoch":2}"#, r#"{"status":"Wait"}"#);
     run.call(Some(2), 0, r#"Db.Pull {"part":7,"epoch":2}"#, r#"{"rows":{"k":"precious"}}"#);
@@ -105,7 +105,7 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
 
 #[test]
 fn a_late_transfer_names_the_calls_that_overtook_it() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(0, "precious", "");
     for (method, num) in [("Freeze", 5), ("Delete", 5), ("Install", 4)] {
         run.call(Some(2), 0, &format!(r#"Db.{method} {{"shard":7,"num":{num}}}"#), "true");
@@ -116,9 +116,9 @@ fn a_late_transfer_names_the_calls_that_overtook_it() {
 }
 
 #[test]
-fn the_write_at_the_difference_is_shown_although_the_reply_lacks_its_middle() {
+fn the_first_differing_write_is_found_in_a_truncated_reply() {
     for found in ["<2><3><3><4>", "<2><4>"] {
-        let mut run = Run::new();
+        let mut run = TraceBuilder::new();
         for n in 0..30 {
             // S2 takes the right write. A later one has the same value.
             let value = format!("<{}>", if n == 15 { 3 } else { n });
@@ -135,8 +135,8 @@ fn the_write_at_the_difference_is_shown_although_the_reply_lacks_its_middle() {
 
 #[test]
 fn a_value_of_another_key_comes_with_its_write() {
-    let mut run = Run::new();
-    run.begin("j", "foreign");
+    let mut run = TraceBuilder::new();
+    run.begin_operation("j", "foreign");
     run.call(None, 0, r#"Db.Ask {"name":"j","data":"foreign"}"#, "true");
     run.add(None, json!({"kind": "result", "text": "done"}));
     run.operation(0, "", "foreign");
@@ -148,15 +148,15 @@ fn a_value_of_another_key_comes_with_its_write() {
 
 #[test]
 fn a_query_without_a_key_shows_each_reply_and_the_change_before_it() {
-    let mut run = Run::new();
-    run.begin("", "a change");
+    let mut run = TraceBuilder::new();
+    run.begin_operation("", "a change");
     run.call(None, 0, r#"Db.Join {"gid":1}"#, "true");
     run.add(None, json!({"kind": "result", "text": "done"}));
     for owner in [1, 2] {
         let text = format!("Config {{ shards: {:?} }}", [owner; 10]);
         run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": text}));
     }
-    run.begin("", "");
+    run.begin_operation("", "");
     for num in [1, 0] {
         let reply = format!(r#"{{"Ok":{{"num":{num},"shards":{:?}}}}}"#, [num; 30]);
         run.call(None, 0, r#"Db.Query {"id":8}"#, &reply);
@@ -168,14 +168,14 @@ fn a_query_without_a_key_shows_each_reply_and_the_change_before_it() {
 }
 
 #[test]
-fn the_wrong_reply_and_the_request_behind_it_are_whole() {
-    let mut run = Run::new();
+fn a_wrong_reply_and_its_request_are_not_truncated() {
+    let mut run = TraceBuilder::new();
     let groups = r#"{"1":["north-0","north-1","north-2"],"4":["south-0","south-1","south-2"]}"#;
-    run.begin("", "a change");
+    run.begin_operation("", "a change");
     let join = format!(r#"Db.Join {{"servers":{groups},"old":{groups},"client":7,"sequence":1}}"#);
     run.call(None, 0, &join, "true");
     run.add(None, json!({"kind": "result", "text": "done"}));
-    run.begin("", "");
+    run.begin_operation("", "");
     let config = format!(r#"{{"num":3,"shards":{},"groups":{groups}}}"#, json!(vec![1001; 10]));
     run.call(None, 0, "Db.Query -1", &format!(r#"{{"refused":false,"config":{config}}}"#));
     run.add(None, json!({"kind": "result", "text": "done"}));
@@ -188,8 +188,8 @@ fn the_wrong_reply_and_the_request_behind_it_are_whole() {
 
 #[test]
 fn a_controller_stays_keyless_if_the_finding_has_a_key() {
-    let mut run = Run::new();
-    run.begin("", "");
+    let mut run = TraceBuilder::new();
+    run.begin_operation("", "");
     run.call(None, 0, "Db.Query -1", "3");
     run.add(None, json!({"kind": "result", "text": "done"}));
     run.assert_shows(&Finding::new(FailureKind::WrongResult).key("4"), &["the latest operations"]);
@@ -198,8 +198,8 @@ fn a_controller_stays_keyless_if_the_finding_has_a_key() {
 #[test]
 fn a_configuration_may_be_the_whole_reply() {
     for reply in [r#"{"num":3,"shards":[1]}"#, r#"{"Ok":{"num":3,"shards":[1]}}"#] {
-        let mut run = Run::new();
-        run.begin("", "");
+        let mut run = TraceBuilder::new();
+        run.begin_operation("", "");
         run.call(None, 0, "Db.Query -1", reply);
         run.add(None, json!({"kind": "result", "text": "done"}));
         let finding = Finding::new(FailureKind::WrongResult).index(&3);
@@ -209,8 +209,8 @@ fn a_configuration_may_be_the_whole_reply() {
 
 #[test]
 fn a_request_for_a_configuration_is_not_that_configuration() {
-    let mut run = Run::new();
-    run.begin("", "");
+    let mut run = TraceBuilder::new();
+    run.begin_operation("", "");
     run.call(None, 1, r#"Db.Query {"num":3,"id":8}"#, r#""NotMe""#);
     run.call(None, 0, r#"Db.Query {"num":3,"id":8}"#, r#"{"num":3,"shards":[5]}"#);
     run.add(None, json!({"kind": "result", "text": "done"}));
@@ -219,7 +219,7 @@ fn a_request_for_a_configuration_is_not_that_configuration() {
 
 #[test]
 fn a_stale_read_on_a_different_thread_shows_the_lost_ping() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(2, "new", "");
     run.add(Some(0), json!({"kind": "call", "of": 8, "message": 1, "text": "View.Ping 1"}));
     run.thread = 9;
@@ -231,7 +231,7 @@ fn a_stale_read_on_a_different_thread_shows_the_lost_ping() {
 
 #[test]
 fn a_handler_that_saves_the_old_snapshot_is_not_said_to_restore_one() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(0, "precious", "");
     for (term, snapshot) in [(1, 40), (2, 90), (3, 90)] {
         let handler = run.t;
@@ -247,7 +247,7 @@ fn a_handler_that_saves_the_old_snapshot_is_not_said_to_restore_one() {
 
 #[test]
 fn a_lost_append_is_shown_although_another_one_has_its_value() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     for (n, value) in "axbxcdefgh".chars().enumerate() {
         run.operation(if n == 3 { 2 } else { 0 }, &value.to_string(), "");
     }
@@ -258,7 +258,7 @@ fn a_lost_append_is_shown_although_another_one_has_its_value() {
 
 #[test]
 fn a_rejected_transfer_does_not_count_as_reordering() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(0, "precious", "");
     run.call(Some(2), 0, r#"Db.Freeze {"shard":7,"num":5}"#, r#"{"status":"NotMe"}"#);
     run.call(Some(2), 0, r#"Db.Install {"shard":7,"num":4}"#, "false");
@@ -268,14 +268,14 @@ fn a_rejected_transfer_does_not_count_as_reordering() {
 
 #[test]
 fn a_lost_write_of_the_empty_key_is_shown() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.add(Some(0), json!({"kind": "leads", "peer": 0}));
     for (n, value) in ["a\0a", "b\0b", "c\0c", "d\0d", "e\0e", ""].into_iter().enumerate() {
         if n == 1 {
             run.add(Some(1), json!({"kind": "leads", "peer": 1}));
             run.add(Some(2), json!({"kind": "leads", "peer": 2}));
         }
-        run.begin("", value);
+        run.begin_operation("", value);
         let reply = json!({"data": if value.is_empty() { "a\0ac\0cd\0de\0e" } else { "" }});
         run.call(None, u64::from(n > 1), &format!("Db.Ask {}", json!([value])), &reply.to_string());
         run.add(None, json!({"kind": "result", "text": "done"}));
@@ -286,7 +286,7 @@ fn a_lost_write_of_the_empty_key_is_shown() {
 
 #[test]
 fn a_panic_of_a_client_shows_what_its_clerk_has_returned() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     run.operation(0, "mine", "");
     run.add(None, json!({"kind": "panic"}));
     let texts = [r#"the history of "k""#, "an operation ⇒ done", r#"data="mine""#, "test panics"];
@@ -295,11 +295,11 @@ fn a_panic_of_a_client_shows_what_its_clerk_has_returned() {
 
 #[test]
 fn a_stall_that_ends_at_the_failure_is_shown() {
-    const END: u64 = u32::MAX as u64;
-    let mut run = Run::new();
+    const END_NANOS: u64 = u32::MAX as u64;
+    let mut run = TraceBuilder::new();
     for n in 0..40 {
         // Stalls are common in this run, and many steps change the server after the long one begins.
-        let (thread, nanos) = if n == 5 { (8, END - run.t) } else { (50 + n, 20_000_000) };
+        let (thread, nanos) = if n == 5 { (8, END_NANOS - run.t) } else { (50 + n, 20_000_000) };
         let site = Some(Site { file: "src/a.rs", line: 7 });
         let what = What::Fault(Fault::Stall { nanos });
         run.steps.take(&Step { t: run.t, thread, name: "", server: Some(1), site, what });
@@ -307,18 +307,18 @@ fn a_stall_that_ends_at_the_failure_is_shown() {
         run.add(Some(1), json!({"kind": "state", "of": 100 + n, "peer": 1, "text": text}));
         run.call(Some(0), 1, &format!("Db.Ask{n} 1"), "2");
     }
-    run.t = END - 1_000_000;
+    run.t = END_NANOS - 1_000_000;
     run.add(Some(1), json!({"kind": "resume", "of": 8, "text": "lock"}));
-    run.t = END - 1_000_000;
+    run.t = END_NANOS - 1_000_000;
     run.add(Some(1), json!({"kind": "failure", "of": 8}));
     run.assert_shows(&Finding::new(FailureKind::Panic), &["stalls for up to 4s before src/a.rs:7"]);
 }
 
 #[test]
-fn wrong_owners_show_the_request_that_has_made_them() {
-    let mut run = Run::new();
+fn a_wrong_shard_assignment_shows_its_request() {
+    let mut run = TraceBuilder::new();
     for num in 0..4 {
-        run.begin("", "a change");
+        run.begin_operation("", "a change");
         run.call(None, 0, &format!(r#"Db.Join {{"gid":{num}}}"#), "true");
         let text = format!("Config {{ num: {num}, seq_num: {} }}", num + 1);
         // The server changes in the moment of its answer.
@@ -335,7 +335,7 @@ fn wrong_owners_show_the_request_that_has_made_them() {
 #[test]
 fn a_change_long_after_a_reply_is_not_its_arrival() {
     for (millis, text) in [(1, "S0 gets S2's reply to Ask"), (36, "S0, 36 ms after S2's reply")] {
-        let mut run = Run::new();
+        let mut run = TraceBuilder::new();
         run.add(Some(0), json!({"kind": "state", "of": 9, "peer": 0, "text": "n=0"}));
         let caller = run.t + 1;
         run.call(Some(0), 2, "Db.Ask 1", "2");
@@ -350,7 +350,7 @@ fn a_change_long_after_a_reply_is_not_its_arrival() {
 
 #[test]
 fn repetitions_say_how_many_replies_were_lost() {
-    let mut run = Run::new();
+    let mut run = TraceBuilder::new();
     for has_reply in [false, true] {
         let id = run.t;
         for kind in ["call", "send", "request"] {
@@ -374,8 +374,8 @@ fn repetitions_say_how_many_replies_were_lost() {
 #[test]
 fn a_short_history_is_whole_and_a_long_one_keeps_its_rejected_write() {
     for (reads, texts) in [(3, &["unwanted", "read 0", "read 1"][..]), (40, &["unwanted"])] {
-        let mut run = Run::new();
-        run.begin("k", "unwanted");
+        let mut run = TraceBuilder::new();
+        run.begin_operation("k", "unwanted");
         run.call(None, 0, r#"Db.Ask {"name":"k","data":"unwanted"}"#, r#"{"Err":"NoKey"}"#);
         run.add(None, json!({"kind": "rejected"}));
         run.add(None, json!({"kind": "result", "text": "NoKey"}));

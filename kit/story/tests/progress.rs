@@ -7,18 +7,18 @@ use story::{Length, Progress, Steps, Told};
 const MS: u64 = 1_000_000;
 
 /// A run of ten seconds, in which the test waits for S2. Thread 10 + n belongs to server n.
-struct Run {
+struct FakeRun {
     progress: Progress,
     now: u64,
 }
 
-impl Run {
+impl FakeRun {
     fn new() -> Self {
-        Self::failing(&Finding::new(FailureKind::NoProgress).servers([2]))
+        Self::with_finding(&Finding::new(FailureKind::NoProgress).servers([2]))
     }
 
-    fn failing(finding: &Finding) -> Self {
-        let mut run = Run { progress: Progress::until(10_000 * MS, finding), now: 0 };
+    fn with_finding(finding: &Finding) -> Self {
+        let mut run = FakeRun { progress: Progress::until(10_000 * MS, finding), now: 0 };
         for peer in 0..4 {
             run.fault(Fault::Boot { peer });
             run.add(0, Some(peer), 1, What::Spawn { child: 10 + peer });
@@ -36,31 +36,30 @@ impl Run {
         self.add(0, None, 0, What::Fault(fault));
     }
 
-    fn at(&mut self, server: u64, line: u32, what: What<'_>) {
+    fn add_on(&mut self, server: u64, line: u32, what: What<'_>) {
         self.add(10 + server, Some(server), line, what);
     }
 
     fn call(&mut self, [from, to]: [u64; 2], method: &str, arguments: &str, reply: Option<&str>) {
-        self.at(from, 7, What::Call { message: 1, method, arguments });
-        self.at(from, 7, What::Send { call: 1, end: None, to: Some(to) });
-        self.at(from, 7, What::Request { call: 1, message: Some(1), method, arguments });
-        self.at(from, 7, What::Return { message: 1, reply });
+        self.add_on(from, 7, What::Call { message: 1, method, arguments });
+        self.add_on(from, 7, What::Send { call: 1, end: None, to: Some(to) });
+        self.add_on(from, 7, What::Request { call: 1, message: Some(1), method, arguments });
+        self.add_on(from, 7, What::Return { message: 1, reply });
     }
 
-    /// Lets the test begin a call.
-    fn send(&mut self, to: u64, method: &str, arguments: &str) {
+    fn send_from_test(&mut self, to: u64, method: &str, arguments: &str) {
         self.add(0, None, 9, What::Call { message: 2, method, arguments });
         self.add(0, None, 9, What::Send { call: 2, end: None, to: Some(to) });
         self.add(0, None, 9, What::Request { call: 2, message: Some(2), method, arguments });
     }
 
     fn state(&mut self, peer: u64, line: u32, text: &str) {
-        self.at(peer, line, What::State { peer, text, is_mixed: false });
+        self.add_on(peer, line, What::State { peer, text, is_mixed: false });
     }
 
     /// Names the servers, and lets the test wait for a key of this shard.
     fn with_groups(names: &[&str], shard: u64) -> Self {
-        let mut run = Run::new();
+        let mut run = FakeRun::new();
         for (peer, name) in (0..).zip(names) {
             run.add(0, None, 0, What::Name { peer, name });
         }
@@ -82,8 +81,7 @@ impl Run {
         self.fault(Fault::Boot { peer });
     }
 
-    /// Returns the report without its line breaks.
-    fn text(self) -> String {
+    fn report(self) -> String {
         Vec::from_iter(self.lines().iter().map(|line| line.trim())).join(" ")
     }
 
@@ -94,7 +92,7 @@ impl Run {
 
 #[test]
 fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.fault(Fault::Disconnect { peer: 2 });
     run.call([0, 2], "R.Append", r#"{"term":1,"prev":0}"#, None);
     run.call([0, 1], "R.Vote", "1", None);
@@ -122,27 +120,31 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
 
 #[test]
 fn the_last_call_may_be_one_to_a_crashed_server() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.call([0, 1], "R.Transfer", "1", Some("true"));
     run.fault(Fault::Crash { peer: 3 });
     run.now = 9000 * MS;
-    run.at(0, 7, What::Route { end: 5, to: 3 });
-    run.at(0, 7, What::Call { message: 1, method: "R.Transfer", arguments: "2" });
-    run.at(0, 7, What::Send { call: 1, end: Some(5), to: None });
-    run.at(0, 7, What::Request { call: 1, message: Some(1), method: "R.Transfer", arguments: "2" });
-    let text = run.text();
+    run.add_on(0, 7, What::Route { end: 5, to: 3 });
+    run.add_on(0, 7, What::Call { message: 1, method: "R.Transfer", arguments: "2" });
+    run.add_on(0, 7, What::Send { call: 1, end: Some(5), to: None });
+    run.add_on(
+        0,
+        7,
+        What::Request { call: 1, message: Some(1), method: "R.Transfer", arguments: "2" },
+    );
+    let text = run.report();
     assert!(text.contains("last Transfer at 9.00 s (S0 → S3, no reply)"), "{text}");
 }
 
 #[test]
 fn a_value_that_moves_back_does_not_look_constant() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.now = 9900 * MS;
     for request in [r#"{"at":5,"up":true}"#, r#"{"at":1,"up":false}"#, r#"{"at":6,"up":true}"#] {
         run.call([0, 2], "R.Go", request, None);
     }
     assert_eq!(run.lines()[2].trim(), "at=5 … 1 … 6, up=true … false … true ⇒ 3× no reply");
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.now = 9900 * MS;
     let entry = |n| format!(r#"{{"term":{n},"index":{n},"text":"some long text"}}"#);
     for entries in [entry(1), String::new(), entry(2), entry(3)] {
@@ -153,7 +155,7 @@ fn a_value_that_moves_back_does_not_look_constant() {
 
 #[test]
 fn equal_fields_are_shown_and_stale_states_are_marked() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.now = 3000 * MS;
     run.state(0, 1, "S { commit: 0, applied: 0 }");
     run.state(2, 1, "S { commit: 0, applied: 0 }");
@@ -171,14 +173,14 @@ fn equal_fields_are_shown_and_stale_states_are_marked() {
 
 #[test]
 fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_not() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     run.fault(Fault::Kill { peer: 0 });
     run.fault(Fault::Boot { peer: 0 });
     run.now = 10_000 * MS;
     run.call([0, 2], "R.Leaked", "1", None);
     run.state(2, 1, "commit=2 applied=1");
     for (server, since) in [(0, 0), (1, 9990 * MS), (2, 4000 * MS)] {
-        run.at(server, 30, What::Alive { operation: "recv", since: Some(since), holder: None });
+        run.add_on(server, 30, What::Alive { operation: "recv", since: Some(since), holder: None });
     }
     let expected = [
         "S2: a thread has waited 6.00 s in recv at a.rs:30",
@@ -193,10 +195,10 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
 
 /// The test waits for S2, whose handler polls. All other threads are idle. The servers answer S0
 /// with this reply.
-fn hangs_in_a_handler(reply: &str) -> Vec<String> {
-    let mut run = Run::new();
+fn hung_handler_report(reply: &str) -> Vec<String> {
+    let mut run = FakeRun::new();
     run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
-    run.send(2, "Kv.Get", "1");
+    run.send_from_test(2, "Kv.Get", "1");
     run.add(20, Some(2), 0, What::Deliver { call: 2 });
     for _ in 0..10 {
         run.now += 1000 * MS;
@@ -215,7 +217,7 @@ fn hangs_in_a_handler(reply: &str) -> Vec<String> {
     });
     run.add(20, Some(2), 50, alive(run.now));
     for server in 0..4 {
-        run.at(server, 30, alive(0));
+        run.add_on(server, 30, alive(0));
     }
     run.lines()
 }
@@ -228,7 +230,7 @@ fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
         "  - its handler polls at a.rs:50, 10 times since 1.00 s",
         "calls in the 10.00 s since 0.00 s:",
     ];
-    assert_eq!(hangs_in_a_handler(r#"{"ok":true}"#)[..4], expected);
+    assert_eq!(hung_handler_report(r#"{"ok":true}"#)[..4], expected);
 }
 
 #[test]
@@ -238,7 +240,7 @@ fn the_calls_inside_a_group_are_shown_whatever_their_replies_mean() {
         (r#"{"reject":true}"#, "reject=true"),
         (r#"{"error":"StaleLeader"}"#, r#"error="StaleLeader""#),
     ] {
-        let lines = hangs_in_a_handler(reply);
+        let lines = hung_handler_report(reply);
         assert_eq!(lines[4], "  10× S0 → S1 Append at a.rs:7, one per 1000 ms");
         assert_eq!(lines[5], format!("      1 ⇒ 10× {text}"));
     }
@@ -246,10 +248,10 @@ fn the_calls_inside_a_group_are_shown_whatever_their_replies_mean() {
 
 #[test]
 fn servers_are_one_group_although_their_names_have_no_hyphen() {
-    let mut run = Run::with_groups(&["view0", "pb0", "pb1"], 5);
+    let mut run = FakeRun::with_groups(&["view0", "pb0", "pb1"], 5);
     run.now = 9900 * MS;
     run.call([1, 2], "Pb.Get", r#"{"key":"k"}"#, Some("false"));
-    let text = run.text();
+    let text = run.report();
     assert!(
         text.contains("groups: S0 view, S1 S2 pb") && text.contains("1× S1 → S2 Get"),
         "{text}"
@@ -258,7 +260,7 @@ fn servers_are_one_group_although_their_names_have_no_hyphen() {
 
 #[test]
 fn a_call_without_effect_lists_its_rpcs_in_order() {
-    let mut run = Run::failing(&Finding::new(FailureKind::NoEffect).waiting("change"));
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoEffect).waiting("change"));
     for (text, calls) in [
         ("change(1)", &[("Kv.Put", Some("0"))][..]),
         ("change(2)", &[("Kv.Get", Some("1")), ("Kv.Put", None), ("Kv.Put", Some("2"))]),
@@ -267,7 +269,7 @@ fn a_call_without_effect_lists_its_rpcs_in_order() {
         run.add(0, None, 0, What::Enter { text });
         for &(method, reply) in calls {
             run.now += 1000 * MS;
-            run.send(2, method, "7");
+            run.send_from_test(2, method, "7");
             run.add(0, None, 9, What::Return { message: 2, reply });
         }
         run.add(0, None, 0, What::Leave);
@@ -289,24 +291,24 @@ fn calls_that_are_left_out_are_counted() {
         (&[leader, follower, leader], r#"2× Push shard=8 ⇒ S1: "Later"; 1 more not shown"#),
         (&[follower, follower], r#"2× Push shard=8 ⇒ S1: "NotLeader""#),
     ] {
-        let mut run = Run::with_groups(&["a-0", "b-0"], 8);
+        let mut run = FakeRun::with_groups(&["a-0", "b-0"], 8);
         for reply in replies {
             run.call([0, 1], "Kv.Push", r#"{"shard":8}"#, Some(reply));
         }
-        let text = run.text();
+        let text = run.report();
         assert!(text.contains(&format!("S0 at 0.00 s {expected} (a.rs:7)")), "{text}");
     }
 }
 
 #[test]
 fn lost_calls_do_not_count_for_the_reply_that_ends_them() {
-    let mut run = Run::with_groups(&["a-0", "b-0", "b-1", "b-2"], 8);
+    let mut run = FakeRun::with_groups(&["a-0", "b-0", "b-1", "b-2"], 8);
     let follower = Some(r#""NotLeader""#);
     let ends = [(1, follower), (2, follower), (3, Some("true"))];
     for (server, reply) in [(1, None); 5].into_iter().chain(ends) {
         run.call([0, server], "Kv.Push", r#"{"shard":8}"#, reply);
     }
-    let text = run.text();
+    let text = run.report();
     assert!(text.contains("S0 at 0.00 s Push shard=8 ⇒ S3: true; 7 more not shown"), "{text}");
 }
 
@@ -318,10 +320,10 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
         ("commit=1 applied=1 log=[0, 1, 1] role=Leader", false),
         ("decided=4 done=4", false),
     ] {
-        let mut run = Run::new();
+        let mut run = FakeRun::new();
         run.now = 10_000 * MS;
         run.state(2, 1, state);
-        run.at(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
+        run.add_on(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
         assert_eq!(run.lines()[0].ends_with("waited 10.00 s in wait at a.rs:30"), is_named);
     }
 }
@@ -329,20 +331,20 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
 #[test]
 fn the_idle_workers_of_a_pool_are_not_named() {
     for (spawned_at, is_named) in [(1, false), (2, true)] {
-        let mut run = Run::new();
+        let mut run = FakeRun::new();
         run.fault(Fault::Boot { peer: 1 });
         run.add(0, Some(1), spawned_at, What::Spawn { child: 20 });
         run.now = 10_000 * MS;
         let alive = |operation, holder| What::Alive { operation, since: Some(0), holder };
-        run.at(1, 30, alive("Receiver::recv", None));
+        run.add_on(1, 30, alive("Receiver::recv", None));
         run.add(20, Some(1), 30, alive("Mutex::lock", Some(11)));
-        assert_eq!(run.text().contains("Mutex::lock"), is_named);
+        assert_eq!(run.report().contains("Mutex::lock"), is_named);
     }
 }
 
 #[test]
-fn a_thread_that_hangs_has_the_writes_around_its_own() {
-    let mut run = Run::new();
+fn a_hung_thread_is_shown_with_nearby_state_writes() {
+    let mut run = FakeRun::new();
     run.state(0, 1, "applied=0");
     run.add(0, None, 0, What::Enter { text: "submit(x)" });
     for (thread, line) in [(0, 20), (10, 40), (0, 25)] {
@@ -364,7 +366,7 @@ fn a_thread_that_hangs_has_the_writes_around_its_own() {
 
 #[test]
 fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     let state = |num| {
         let old = "Some(Config { num: 1, shards: [7, 7, 7, 7, 7, 7, 7, 7, 100, 7], groups: {} })";
         format!("S {{ config: C {{ num: {num} }}, old: {old} }}")
@@ -409,49 +411,49 @@ fn a_call_names_a_shard_only_by_its_number() {
         (r#"{"shard_data":{"5":"v"}}"#, false),
         (r#"{"num_shards":15}"#, false),
     ] {
-        let mut run = Run::with_groups(&["a-0", "b-0"], 5);
+        let mut run = FakeRun::with_groups(&["a-0", "b-0"], 5);
         run.call([0, 1], "Kv.Push", request, None);
-        assert_eq!(run.text().contains("concern shard 5"), names_it, "{request}");
+        assert_eq!(run.report().contains("concern shard 5"), names_it, "{request}");
     }
 }
 
 #[test]
-fn a_move_that_has_not_returned_is_listed() {
-    let mut run = Run::with_groups(&["a-0", "b-0"], 5);
-    run.at(0, 7, What::Call { message: 1, method: "Kv.Pull", arguments: r#"{"shard":5}"# });
-    run.at(0, 7, What::Alive { operation: "call", since: Some(0), holder: None });
+fn a_pending_shard_transfer_is_listed() {
+    let mut run = FakeRun::with_groups(&["a-0", "b-0"], 5);
+    run.add_on(0, 7, What::Call { message: 1, method: "Kv.Pull", arguments: r#"{"shard":5}"# });
+    run.add_on(0, 7, What::Alive { operation: "call", since: Some(0), holder: None });
     run.add(0, None, 9, What::Alive { operation: "sleep", since: Some(0), holder: None });
-    assert!(run.text().contains("- 0.00 s Pull shard=5 ⇒ no reply yet (a.rs:7)"));
+    assert!(run.report().contains("- 0.00 s Pull shard=5 ⇒ no reply yet (a.rs:7)"));
 }
 
 #[test]
 fn only_counters_regress_and_log_replay_is_ignored() {
-    let mut run = Run::with_groups(&["a-0", "a-1", "b-0"], 5);
+    let mut run = FakeRun::with_groups(&["a-0", "a-1", "b-0"], 5);
     run.states(0, &["config_num=6", "config_num=7"]);
     run.states(2, &["pending_config_num=5 uncommitted=2", "pending_config_num=0 uncommitted=0"]);
     run.states(2, &["last_applied=9", "last_applied=4"]);
     run.restart(1);
     run.states(1, &["config_num=2", "config_num=3"]);
-    let text = run.text();
+    let text = run.report();
     assert!(text.contains("changes: S0 config_num 6 → 7 at 1.00 s at "), "{text}");
     assert!(text.contains("S2: last_applied went back from 9 to 4"), "{text}");
     assert_eq!(text.matches("went back").count(), 1, "{text}");
 }
 
 /// Describes a server by its configuration, and by its first two shards.
-fn sharded(num: u64, owners: &str, shards: &str) -> String {
+fn kv_state(num: u64, owners: &str, shards: &str) -> String {
     let config = format!("C {{ num: {num}, shards: [{owners}{}] }}", ", 2".repeat(8));
     format!("S {{ config: {config}, shards: [{shards}{}], waiting: {{}} }}", ", Away".repeat(8))
 }
 
 #[test]
 fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
-    let mut run = Run::with_groups(&["g-1-0", "g-2-0", "g-3-0", "g-1-1"], 1);
-    run.state(3, 40, &sharded(1, "1, 1", "Here, Here"));
-    run.states(1, &[&sharded(3, "2, 2", "Here, Here"), &sharded(4, "2, 2", "Here, Here")]);
-    let leaving = [sharded(2, "2, 2", "Leaving, Leaving"), sharded(2, "2, 2", "Away, Leaving")];
-    run.states(0, &[&sharded(1, "1, 1", "Here, Here"), &leaving[0], &leaving[1]]);
-    let text = run.text();
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-2-0", "g-3-0", "g-1-1"], 1);
+    run.state(3, 40, &kv_state(1, "1, 1", "Here, Here"));
+    run.states(1, &[&kv_state(3, "2, 2", "Here, Here"), &kv_state(4, "2, 2", "Here, Here")]);
+    let leaving = [kv_state(2, "2, 2", "Leaving, Leaving"), kv_state(2, "2, 2", "Away, Leaving")];
+    run.states(0, &[&kv_state(1, "1, 1", "Here, Here"), &leaving[0], &leaving[1]]);
+    let text = run.report();
     let expected = "calls and changes that seem to concern shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
         at a.rs:40; not on S3";
     assert!(text.contains(expected), "{text}");
@@ -463,37 +465,37 @@ fn an_item_of_a_short_list_is_not_called_absent() {
     let state = |num, shards| format!("S {{ config: {num}, shards: {shards} }}");
     let all = "[0, 1, 2, 3, 4, 5, 6, 7, 8, 9]";
     let some = "[0, 1, 2, 3, 4]";
-    let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 4);
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-2-0"], 4);
     run.states(0, &[&state(1, all), &state(2, some)]);
-    let text = run.text();
+    let text = run.report();
     assert!(text.contains("S0 config 1 → 2") && !text.contains("absent"), "{text}");
 
-    let mut run = Run::with_groups(&["g-1-0", "g-2-0", "g-1-1", "g-1-2"], 4);
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-2-0", "g-1-1", "g-1-2"], 4);
     run.state(2, 40, &state(1, some));
     run.state(3, 40, &state(1, "[]"));
     run.states(0, &[&state(1, "[]"), &state(2, all)]);
-    let text = run.text();
+    let text = run.report();
     assert!(text.contains("shards[4] absent → 4") && text.contains("; not on S3 "), "{text}");
     assert!(!text.contains("not on S2"), "{text}");
 }
 
 #[test]
 fn volatile_state_lost_in_a_restart_is_not_reported() {
-    let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 5);
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-2-0"], 5);
     run.states(0, &["S { op_status: {} }", "S { op_status: {57: Waiting} }"]);
     run.restart(0);
     run.states(0, &["S { op_status: {} }"]);
-    let text = run.text();
+    let text = run.report();
     assert!(!text.contains("57"), "{text}");
 }
 
 #[test]
 fn a_change_that_other_steps_may_have_made_has_no_line_and_no_exact_time() {
-    let mut run = Run::with_groups(&["g-1-0", "g-2-0"], 1);
-    run.states(0, &[&sharded(1, "1, 1", "Here, Here")]);
-    let text = &sharded(2, "1, 2", "Here, Away");
-    run.at(0, 40, What::State { peer: 0, text, is_mixed: true });
-    let text = run.text();
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-2-0"], 1);
+    run.states(0, &[&kv_state(1, "1, 1", "Here, Here")]);
+    let text = &kv_state(2, "1, 2", "Here, Away");
+    run.add_on(0, 40, What::State { peer: 0, text, is_mixed: true });
+    let text = run.report();
     assert!(text.contains("1 → 2 by 1.00 s") && text.contains("Away by 1.00 s"), "{text}");
     assert!(!text.contains("a.rs:40"), "{text}");
 }
@@ -504,7 +506,7 @@ fn sequence_numbers_of_different_clerks_are_not_merged() {
         ([1, 1, 1], "seq=9 … 1, client=…00001 ⇒"),
         ([1, 2, 3], "seq=1, client=…00003 (the last of several) ⇒"),
     ] {
-        let mut run = Run::new();
+        let mut run = FakeRun::new();
         run.now = 9900 * MS;
         for (id, seq) in ids.into_iter().zip([9, 1, 1]) {
             run.call(
@@ -514,14 +516,14 @@ fn sequence_numbers_of_different_clerks_are_not_merged() {
                 None,
             );
         }
-        let text = run.text();
+        let text = run.report();
         assert!(text.contains(expected), "{text}");
     }
 }
 
 #[test]
 fn a_sharded_hang_has_the_history_of_its_shard() {
-    let mut run = Run::with_groups(&["g-1-0", "g-1-1", "g-2-0", "g-2-1"], 1);
+    let mut run = FakeRun::with_groups(&["g-1-0", "g-1-1", "g-2-0", "g-2-1"], 1);
     let state = |num, second| format!("config={num} shards=on,{second}{}", ",on".repeat(8));
     run.call([3, 2], "Kv.Push", r#"{"shard":1}"#, Some("true"));
     run.states(0, &[&state(1, "on"), &state(2, "going")]);
@@ -529,7 +531,7 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
     for from in [0, 1].repeat(8) {
         run.now += 500 * MS;
         run.call([from, 2], "Kv.Push", r#"{"shard":1}"#, Some("false"));
-        run.send(0, "Kv.Get", "1");
+        run.send_from_test(0, "Kv.Get", "1");
         run.add(0, None, 9, What::Return { message: 2, reply: Some("false") });
         for line in [21, 20] {
             run.add(0, None, line, What::Timer);
@@ -557,19 +559,19 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
 }
 
 #[test]
-fn a_young_call_is_not_blamed_and_an_old_one_is_not_called_the_last() {
-    let mut run = Run::with_groups(&[], 5);
-    run.send(2, "Kv.Put", "1");
+fn a_recent_call_is_not_blamed_and_last_calls_are_the_newest() {
+    let mut run = FakeRun::with_groups(&[], 5);
+    run.send_from_test(2, "Kv.Put", "1");
     run.add(0, None, 9, What::Return { message: 2, reply: None });
     run.now = 2000 * MS;
-    run.at(1, 9, What::Call { message: 1, method: "Kv.Put", arguments: "2" });
+    run.add_on(1, 9, What::Call { message: 1, method: "Kv.Put", arguments: "2" });
     run.now = 9980 * MS;
-    run.send(2, "Kv.Get", "1");
+    run.send_from_test(2, "Kv.Get", "1");
     run.add(20, Some(2), 0, What::Deliver { call: 2 });
     for thread in [0, 20] {
         run.add(thread, None, 9, What::Alive { operation: "recv", since: None, holder: None });
     }
-    let text = run.text();
+    let text = run.report();
     assert!(!text.contains("has not answered") && text.contains("last Put at 2.00 s"), "{text}");
 }
 
@@ -577,7 +579,7 @@ fn a_young_call_is_not_blamed_and_an_old_one_is_not_called_the_last() {
 fn an_operation_that_breaks_a_limit_alone_is_shown() {
     let mut finding = Finding::new(FailureKind::TooCostly).waiting("a put");
     finding.key = Some("k".to_owned());
-    let mut run = Run::failing(&finding);
+    let mut run = FakeRun::with_finding(&finding);
     for (text, millis) in [("get(x)", 900), ("put(k)", 600)] {
         run.add(0, None, 0, What::Enter { text });
         run.now += millis * MS;
@@ -588,10 +590,11 @@ fn an_operation_that_breaks_a_limit_alone_is_shown() {
 
 #[test]
 fn a_slow_test_shows_the_time_weighted_median_operation() {
-    let mut run = Run::failing(&Finding::new(FailureKind::TooCostly).waiting("the operations"));
+    let mut run =
+        FakeRun::with_finding(&Finding::new(FailureKind::TooCostly).waiting("the operations"));
     for rounds in [1, 1, 5, 1] {
         run.add(0, None, 0, What::Enter { text: "put(k)" });
-        run.send(2, "Kv.Put", "1");
+        run.send_from_test(2, "Kv.Put", "1");
         run.add(20, Some(2), 0, What::Deliver { call: 2 });
         run.add(20, Some(2), 0, What::Resume { after: "spawn" });
         for _ in 0..rounds {
@@ -616,17 +619,17 @@ fn a_slow_test_shows_the_time_weighted_median_operation() {
 
 #[test]
 fn a_state_that_is_too_large_comes_with_its_contents() {
-    let mut run = Run::failing(&Finding::new(FailureKind::TooCostly));
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::TooCostly));
     run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
     run.state(0, 1, "S { applied: 9, replies: [] }");
     run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
-    let text = run.text();
+    let text = run.report();
     assert!(text.contains(r#"the longest field is on S1: replies=["an old reply", "#), "{text}");
 }
 
 #[test]
 fn only_active_faults_are_listed() {
-    let mut run = Run::new();
+    let mut run = FakeRun::new();
     for (kind, at) in [("pause", 2000 * MS), ("loss", 20_000 * MS)] {
         run.fault(Fault::Begin { kind, servers: Parties(0b1), others: Parties(0b10) });
         run.fault(Fault::Expires { at });
@@ -650,7 +653,7 @@ fn only_active_faults_are_listed() {
 fn any_text_fits_the_terminal_and_has_no_control_characters() {
     for piece in ["é", "[", "\"", "a=", "{\"a\":", "\x1b[2J", "x: 1, ", "}"] {
         let text = piece.repeat(300);
-        let mut run = Run::new();
+        let mut run = FakeRun::new();
         run.now = 10_000 * MS;
         run.call([0, 2], &text, &text, Some(&text));
         run.state(0, 1, &text);

@@ -8,18 +8,18 @@ use crate::steps::{Party, Step, group};
 pub(crate) struct Groups<'a> {
     run: &'a Run,
     /// The services that clients or other groups call.
-    public: BTreeSet<&'a str>,
+    public_services: BTreeSet<&'a str>,
 }
 
 impl<'a> Groups<'a> {
     pub(crate) fn new(run: &'a Run) -> Self {
-        let mut groups = Groups { run, public: BTreeSet::new() };
+        let mut groups = Groups { run, public_services: BTreeSet::new() };
         for step in run.steps.all.iter() {
             if let Some(call) = &step.call
                 && step.party != Party::Network
                 && groups.group_of(&call.caller) != groups.group_of(&step.party)
             {
-                groups.public.insert(&call.service);
+                groups.public_services.insert(&call.service);
             }
         }
         groups
@@ -32,8 +32,8 @@ impl<'a> Groups<'a> {
     }
 
     pub(super) fn is_service_call(&self, step: &Step) -> bool {
-        !step.is_obsolete
-            && step.call.as_ref().is_some_and(|call| self.public.contains(&*call.service))
+        !step.is_superseded
+            && step.call.as_ref().is_some_and(|call| self.public_services.contains(&*call.service))
     }
 
     /// Returns the latest earlier call between a step's server and a different group, such as a
@@ -50,22 +50,21 @@ impl<'a> Groups<'a> {
 
     fn consensus_calls(&self) -> impl Iterator<Item = &'a Step> {
         let calls =
-            self.run.steps.all.iter().filter(|step| step.call.is_some() && !step.is_obsolete);
-        calls.filter(|step| !self.public.is_empty() && !self.is_service_call(step))
+            self.run.steps.all.iter().filter(|step| step.call.is_some() && !step.is_superseded);
+        calls.filter(|step| !self.public_services.is_empty() && !self.is_service_call(step))
     }
 
-    /// Returns the RPC service name of the consensus layer.
     pub(crate) fn consensus_service(&self) -> Option<&'a str> {
         let call = self.consensus_calls().find(|step| !step.is_client_call())?.call.as_ref()?;
         Some(&call.service)
     }
 
     /// Returns whether a different server had become the group's leader before a call's reply.
-    pub(super) fn is_after_election(&self, index: usize) -> bool {
+    pub(super) fn is_answered_by_deposed(&self, index: usize) -> bool {
         let own = &self.run[index];
         let latest = self.run.steps.elections.iter().rfind(|(t, leader)| {
             // A much later re-election does not count: the reply belongs to the earlier term.
-            let until = if *leader == own.party { own.t + LATE_NANOS } else { own.answered };
+            let until = if *leader == own.party { own.t + LATE_NANOS } else { own.answered_at };
             *t <= until && self.group_of(leader) == self.group_of(&own.party)
         });
         latest.is_some_and(|(_, leader)| *leader != own.party)
@@ -76,16 +75,16 @@ impl<'a> Groups<'a> {
     pub(super) fn concurrent_steps(&self, index: usize) -> impl Iterator<Item = usize> {
         let run = self.run;
         let own = &run[index];
-        let other = run.distinct.iter().copied().rfind(|&it| {
+        let other = run.distinct_steps.iter().copied().rfind(|&it| {
             let step = &run[it];
             (&step.label, &step.reply) == (&own.label, &own.reply)
                 && step.text != own.text
-                && (own.t..=own.answered).contains(&step.answered)
+                && (own.t..=own.answered_at).contains(&step.answered_at)
                 && self.group_of(&step.party) == self.group_of(&own.party)
         });
         let change = run.by_party[&own.party].iter().copied().rfind(|&it| {
             let step = &run[it];
-            let is_then = (step.t..step.t + LATE_NANOS).contains(&own.answered);
+            let is_then = (step.t..step.t + LATE_NANOS).contains(&own.answered_at);
             is_then && step.call.is_none() && !step.changes.is_empty()
         });
         other.into_iter().chain(change)

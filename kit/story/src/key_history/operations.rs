@@ -11,10 +11,10 @@ use crate::run_stats::{LATE_NANOS, Run};
 use crate::steps::Kind;
 
 /// How many of an operation's first calls, and of its last calls, are shown.
-const CALLS_PER_END: usize = 2;
+const HEAD_TAIL_CALLS: usize = 2;
 
 pub(super) struct Operation<'a> {
-    /// The step in which it begins.
+    /// The index of its first step.
     pub(super) start: usize,
     pub(super) key: &'a str,
     /// The value, if it is a write.
@@ -22,14 +22,13 @@ pub(super) struct Operation<'a> {
     /// The calls that have its key: those of the clerk, their copies, and those of their handlers.
     pub(super) calls: Vec<usize>,
     /// The call whose reply has ended it.
-    pub(super) last: Option<usize>,
+    pub(super) final_call: Option<usize>,
 }
 
 pub(super) struct Operations<'a> {
     run: &'a Run,
     all: BTreeMap<usize, Operation<'a>>,
-    /// The operation of each of their calls.
-    owners: BTreeMap<usize, usize>,
+    operation_by_call: BTreeMap<usize, usize>,
     rejections: Rejections<'a>,
 }
 
@@ -38,13 +37,14 @@ impl<'a> Operations<'a> {
         let mut found = Operations {
             run,
             all: BTreeMap::new(),
-            owners: BTreeMap::new(),
+            operation_by_call: BTreeMap::new(),
             rejections: Rejections::default(),
         };
         for (index, step) in run.steps.all.iter().enumerate().skip(run.service_start) {
             if let Some(key) = &step.key {
                 let value = step.value.as_deref();
-                let operation = Operation { start: index, key, value, calls: vec![], last: None };
+                let operation =
+                    Operation { start: index, key, value, calls: vec![], final_call: None };
                 found.all.insert(index, operation);
             } else if groups.is_service_call(step) {
                 found.add_call(index);
@@ -56,20 +56,20 @@ impl<'a> Operations<'a> {
 
     fn add_call(&mut self, index: usize) -> Option<()> {
         let run = self.run;
-        let inherited = || self.owners.get(run[index].causes.first()?).copied();
+        let inherited = || self.operation_by_call.get(run[index].causes.first()?).copied();
         let operation = self.all.get_mut(&run.operation_of(index).or_else(inherited)?)?;
         if !operation.key.is_empty() && !payload::mentions(&run[index].text, operation.key) {
             return None;
         }
         operation.calls.push(index);
-        self.owners.insert(index, operation.start);
+        self.operation_by_call.insert(index, operation.start);
         let begin = &run[operation.start];
         let returned = |call: usize| {
             let (t, has_reply) = run[call].call.as_ref()?.returned?;
-            (has_reply && run[call].is_client_call() && t <= begin.answered).then_some(t)
+            (has_reply && run[call].is_client_call() && t <= begin.answered_at).then_some(t)
         };
-        if returned(index) > operation.last.and_then(returned) {
-            operation.last = Some(index);
+        if returned(index) > operation.final_call.and_then(returned) {
+            operation.final_call = Some(index);
         }
         Some(())
     }
@@ -79,10 +79,10 @@ impl<'a> Operations<'a> {
         for operation in self.all.values() {
             for &call in operation.calls.iter().filter(|&&call| run[call].is_client_call()) {
                 let reply = run[call].reply.as_deref().unwrap_or_default();
-                let is_last = operation.last == Some(call);
+                let is_last = operation.final_call == Some(call);
                 if is_last && !run[operation.start].is_rejected {
                     self.rejections.accept(reply);
-                } else if is_last || operation.last.is_some() && has_returned(run, call) {
+                } else if is_last || operation.final_call.is_some() && caller_got_reply(run, call) {
                     self.rejections.reject(reply);
                 }
             }
@@ -98,11 +98,14 @@ impl<'a> Operations<'a> {
     pub(super) fn history(&self, key: &str) -> Vec<usize> {
         let all = Vec::from_iter(self.for_key(key));
         let rejected = all.iter().rev().filter(|it| self.run[it.start].is_rejected);
-        let mut shown = Vec::from_iter(rejected.take(super::TOP_WRITES));
+        let mut shown = Vec::from_iter(rejected.take(super::PRIORITY_WRITES));
         if all.len() <= crate::render::KEY_HISTORY_LINES {
             shown.extend(all.iter().rev());
         }
-        shown.iter().map(|it| it.last.or(self.accepted(it).pop()).unwrap_or(it.start)).collect()
+        shown
+            .iter()
+            .map(|it| it.final_call.or(self.accepted_calls(it).pop()).unwrap_or(it.start))
+            .collect()
     }
 
     pub(super) fn keys(&self) -> BTreeSet<&'a str> {
@@ -118,19 +121,19 @@ impl<'a> Operations<'a> {
         if self.for_key(key).any(|it| is_source(&it)) {
             return None;
         }
-        self.all.values().rfind(is_source)?.last
+        self.all.values().rfind(is_source)?.final_call
     }
 
     /// Returns the calls that have ended the earlier operations of its client, the latest first.
     pub(super) fn earlier_calls(&self, operation: &Operation) -> impl Iterator<Item = usize> {
         let client = &self.run[operation.start].party;
         let earlier = self.all.range(..operation.start).rev().map(|(_, it)| it);
-        earlier.filter(move |it| self.run[it.start].party == *client).filter_map(|it| it.last)
+        earlier.filter(move |it| self.run[it.start].party == *client).filter_map(|it| it.final_call)
     }
 
     /// Returns whether a call belongs to an operation on its key.
     pub(super) fn contains_call(&self, call: usize) -> bool {
-        self.owners.contains_key(&call)
+        self.operation_by_call.contains_key(&call)
     }
 
     pub(super) fn is_rejection(&self, call: usize) -> bool {
@@ -138,7 +141,7 @@ impl<'a> Operations<'a> {
     }
 
     /// Returns the calls of an operation that a server has accepted, or else the one that may yet be.
-    pub(super) fn accepted(&self, operation: &Operation) -> Vec<usize> {
+    pub(super) fn accepted_calls(&self, operation: &Operation) -> Vec<usize> {
         let mut calls = operation.calls.clone();
         calls.retain(|&call| self.run[call].kind == Kind::Arrival && !self.is_rejection(call));
         if calls.iter().any(|&call| self.run[call].reply.is_some()) {
@@ -148,25 +151,27 @@ impl<'a> Operations<'a> {
     }
 
     pub(super) fn has_effect(&self, operation: &Operation) -> bool {
-        operation.value.is_some() && !self.accepted(operation).is_empty()
+        operation.value.is_some() && !self.accepted_calls(operation).is_empty()
     }
 
     /// Returns the relevant steps of an operation. A rejected write may still take effect if its
     /// server persisted something or waited.
     pub(super) fn relevant_steps(&self, operation: &Operation) -> Vec<usize> {
         let run = self.run;
-        let mut steps = Vec::from_iter(operation.last);
-        steps.extend(self.accepted(operation));
+        let mut steps = Vec::from_iter(operation.final_call);
+        steps.extend(self.accepted_calls(operation));
         let mut doubtful = operation.calls.clone();
         doubtful.retain(|call| operation.value.is_some() && !steps.contains(call));
         doubtful.retain(|&call| match &run[call] {
             step if step.kind == Kind::Loss => !step.is_client_call(),
-            step => step.has_saved || step.reply.is_none() || step.answered > step.t + LATE_NANOS,
+            step => {
+                step.has_saved || step.reply.is_none() || step.answered_at > step.t + LATE_NANOS
+            }
         });
         steps.extend(first_and_last(doubtful));
         // A clerk's result may differ from its last reply.
         if run[operation.start].is_rejected
-            || operation.last.is_some_and(|it| self.is_rejection(it))
+            || operation.final_call.is_some_and(|it| self.is_rejection(it))
         {
             steps.push(operation.start);
         }
@@ -174,14 +179,14 @@ impl<'a> Operations<'a> {
     }
 
     /// Returns whether a result lacks a value between those of the earlier and the later writes.
-    fn is_skipped(&self, write: &Operation, writes: &[&Operation], result: &str) -> bool {
+    fn is_missing_in(&self, write: &Operation, writes: &[&Operation], result: &str) -> bool {
         let own = &self.run[write.start];
         let mut range = 0..result.len();
-        for other in writes.iter().filter(|it| it.last.is_some() && it.value != write.value) {
+        for other in writes.iter().filter(|it| it.final_call.is_some() && it.value != write.value) {
             let value = other.value.unwrap_or_default();
-            if self.run[other.start].answered < own.t {
+            if self.run[other.start].answered_at < own.t {
                 range.start = range.start.max(result.find(value).map_or(0, |at| at + value.len()));
-            } else if own.answered < self.run[other.start].t && !value.is_empty() {
+            } else if own.answered_at < self.run[other.start].t && !value.is_empty() {
                 range.end = range.end.min(result.rfind(value).unwrap_or(result.len()));
             }
         }
@@ -190,7 +195,7 @@ impl<'a> Operations<'a> {
 
     /// Returns the write that a read got wrong, and the write whose value it returned instead. A
     /// read gets a write wrong if it has the value twice, or lacks it but has an earlier one.
-    pub(super) fn suspects<'b>(
+    pub(super) fn suspect_writes<'b>(
         &self,
         read: usize,
         others: &[&'b Operation<'a>],
@@ -215,26 +220,29 @@ impl<'a> Operations<'a> {
         let latest = writes.iter().rposition(|write| self.has_effect(write));
         let later = &writes[oldest.or(latest).unwrap_or_default()..];
         let mut lacking = later.iter().filter(|it| {
-            let is_absent = count(it) == 0 || written(it) > 1 && self.is_skipped(it, later, result);
-            value(it).is_some() && is_absent && it.last.is_some() && self.has_effect(it)
+            let is_absent =
+                count(it) == 0 || written(it) > 1 && self.is_missing_in(it, later, result);
+            value(it).is_some() && is_absent && it.final_call.is_some() && self.has_effect(it)
         });
-        let missing = lacking.clone().find(|it| run[it.start].answered <= began).or(lacking.next());
+        let missing =
+            lacking.clone().find(|it| run[it.start].answered_at <= began).or(lacking.next());
         let doubled = writes.iter().rfind(|it| count(it) > 1 && count(it) > written(it));
         // The check may know the value that it misses.
         let expected = finding.expected.as_deref().and_then(|text| strings(text).next());
         let named = writes.iter().rfind(|it| it.value == expected && count(it) == 0);
         let differing = write_at_first_difference(&writes, finding).map(|at| &writes[at]);
         let source = writes.iter().rfind(|write| value(write) == Some(result));
-        let mut suspects = Vec::from_iter(named.or(differing).or(doubled).or(missing).copied());
-        suspects.extend(source);
-        if suspects.is_empty() {
+        let mut suspect_writes =
+            Vec::from_iter(named.or(differing).or(doubled).or(missing).copied());
+        suspect_writes.extend(source);
+        if suspect_writes.is_empty() {
             // A write that is executed both before and after a put is in the result only once.
             let resent =
-                writes.iter().rev().filter(|it| count(it) > 0 && self.accepted(it).len() > 1);
-            suspects.extend(resent.take(2));
-            suspects.extend(latest.map(|at| writes[at]));
+                writes.iter().rev().filter(|it| count(it) > 0 && self.accepted_calls(it).len() > 1);
+            suspect_writes.extend(resent.take(2));
+            suspect_writes.extend(latest.map(|at| writes[at]));
         }
-        suspects
+        suspect_writes
     }
 }
 
@@ -272,14 +280,13 @@ fn write_at_first_difference(writes: &[&Operation], finding: &Finding) -> Option
     write_in(found).filter(is_extra).or_else(|| write_in(expected))
 }
 
-/// Returns whether the caller has got the reply of this step.
-pub(super) fn has_returned(run: &Run, call: usize) -> bool {
+pub(super) fn caller_got_reply(run: &Run, call: usize) -> bool {
     run[call].call.as_ref().is_some_and(|call| matches!(call.returned, Some((_, true))))
 }
 
 fn first_and_last(mut calls: Vec<usize>) -> Vec<usize> {
-    if calls.len() > 2 * CALLS_PER_END {
-        calls.drain(CALLS_PER_END..calls.len() - CALLS_PER_END);
+    if calls.len() > 2 * HEAD_TAIL_CALLS {
+        calls.drain(HEAD_TAIL_CALLS..calls.len() - HEAD_TAIL_CALLS);
     }
     calls
 }

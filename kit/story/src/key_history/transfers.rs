@@ -6,7 +6,7 @@ use record::debug;
 
 use super::TargetKey;
 use super::groups::Groups;
-use super::operations::{Operation, Operations, has_returned};
+use super::operations::{Operation, Operations, caller_got_reply};
 use crate::run_stats::Run;
 use crate::steps::{Kind, Step};
 use crate::{heuristics, payload};
@@ -22,7 +22,7 @@ pub(super) struct Transfers {
     pub(super) remarks: BTreeMap<usize, String>,
 }
 
-/// `write` is the operation that the read is wrong about.
+/// `write` is the operation that the wrong read contradicts.
 pub(super) fn find(
     run: &Run,
     groups: &Groups,
@@ -52,7 +52,7 @@ pub(super) fn find(
         transfers.add(run, operations, attempts);
     }
     transfers.steps.sort_unstable();
-    let written = write.and_then(|write| operations.accepted(write).first().copied());
+    let written = write.and_then(|write| operations.accepted_calls(write).first().copied());
     let lost = transfers.add_remarks(
         run,
         &methods_with_data(run, &calls, operations),
@@ -79,7 +79,7 @@ impl Transfers {
         let mut last_replies = BTreeMap::new();
         for &call in attempts.iter().rev().filter(|&&call| run[call].reply.is_some()) {
             // The caller retried after this reply, and later got a different one.
-            let is_repeated = has_returned(run, call)
+            let is_repeated = caller_got_reply(run, call)
                 && *last_replies.entry(caller(call)).or_insert(&run[call].reply)
                     != &run[call].reply;
             if is_repeated || operations.is_rejection(call) {
@@ -113,7 +113,8 @@ impl Transfers {
             let write = write.filter(|_| written.is_some_and(|written| written < call));
             let is_truncated = |text: &str| text.ends_with("...") || text.contains(printing::GAP);
             let lacks = |it: &str| {
-                let is_absent = texts(step).all(|text| !is_truncated(text) && !text.contains(it));
+                let is_absent =
+                    payloads(step).all(|text| !is_truncated(text) && !text.contains(it));
                 step.reply.is_some() && survives_encoding(it) && is_absent
             };
             let missing = write.and_then(|write| write.value).filter(|&value| lacks(value));
@@ -139,14 +140,14 @@ impl Transfers {
         let mut answered: Vec<(u64, &Step)> = Vec::new();
         for (at, &call) in self.steps.iter().enumerate() {
             let step = &run[call];
-            let Some((name, own)) = configuration(step).filter(|_| step.reply.is_some()) else {
+            let Some((name, own)) = config_number(step).filter(|_| step.reply.is_some()) else {
                 continue;
             };
             let mut methods: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
             for &(number, earlier) in &answered {
                 let is_copy = lost == Some(at) && earlier.label == step.label;
                 if (number > own || number == own && is_copy)
-                    && earlier.answered <= step.t
+                    && earlier.answered_at <= step.t
                     && groups.group_of(&earlier.party) == groups.group_of(&step.party)
                 {
                     methods.entry(number).or_default().push(&earlier.label);
@@ -167,8 +168,7 @@ impl Transfers {
     }
 }
 
-/// Returns the field with the configuration that a request belongs to, and its number.
-fn configuration(step: &Step) -> Option<(String, u64)> {
+fn config_number(step: &Step) -> Option<(String, u64)> {
     let mut named = fields(step).into_iter().filter(|(name, _)| heuristics::is_config_number(name));
     named.find_map(|(name, value)| Some((name, value.parse().ok()?)))
 }
@@ -177,12 +177,12 @@ fn truncate(value: &str) -> String {
     printing::without_middle(value, 12)
 }
 
-fn texts(step: &Step) -> impl Iterator<Item = &str> {
+fn payloads(step: &Step) -> impl Iterator<Item = &str> {
     [&step.text].into_iter().chain(&step.reply).map(String::as_str)
 }
 
 fn has_key(step: &Step, key: &str) -> bool {
-    texts(step).any(|text| payload::has_key(text, key))
+    payloads(step).any(|text| payload::has_key(text, key))
 }
 
 /// Returns the methods that carry the keys of clients in a readable form.
@@ -191,7 +191,7 @@ fn methods_with_data<'a>(run: &'a Run, calls: &[usize], all: &Operations) -> BTr
     let mut methods = BTreeSet::new();
     for step in calls.iter().map(|&call| &run[call]) {
         if !methods.contains(&*step.label)
-            && texts(step).flat_map(payload::keys).any(|it| keys.contains(it))
+            && payloads(step).flat_map(payload::keys).any(|it| keys.contains(it))
         {
             methods.insert(&*step.label);
         }

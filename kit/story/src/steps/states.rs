@@ -22,8 +22,9 @@ impl Steps {
         }
         server.read_at = event.t;
         let old = server.state.replace(state.to_owned());
-        // A restart that changes nothing has no state, and must not get the next one.
-        let restart = server.started.take().filter(|&(_, t)| t == event.t).map(|(step, _)| step);
+        // A restart that changes nothing emits no state event, and must not claim the next one.
+        let restart =
+            server.last_restart.take().filter(|&(_, t)| t == event.t).map(|(step, _)| step);
         let mut changes = old.map_or_else(Vec::new, |old| description::changes(&old, state));
         if changes.is_empty() {
             return;
@@ -37,21 +38,24 @@ impl Steps {
         let site: Arc<str> = if has_site { site_of(event).into() } else { Arc::default() };
         let step = restart.unwrap_or_else(|| self.step_for(event, peer, &changes, is_mixed));
         let server = self.servers.get_mut(&peer).expect("the server has a state");
-        server.changed_by = Some(step);
-        if server.saver.take_if(|saver| *saver == event.thread).is_some() {
-            server.saved_by = Some(step);
+        server.last_change_step = Some(step);
+        if server.saving_thread.take_if(|saving_thread| *saving_thread == event.thread).is_some() {
+            server.last_save_step = Some(step);
         } else if has_site {
-            server.unsaved.push(step);
+            server.unsaved_steps.push(step);
         }
         for change in changes {
             let field = field_of(&change.path);
             let outer = field.rmatch_indices(['.', '[']).map(|(at, _)| &field[..at]);
-            let writer = [field].into_iter().chain(outer).find_map(|it| server.writers.get(it));
+            let writer =
+                [field].into_iter().chain(outer).find_map(|it| server.last_writer_by_field.get(it));
             let writer = writer.copied();
-            server.writers.insert(field.to_owned(), step);
+            server.last_writer_by_field.insert(field.to_owned(), step);
             // Structs mostly begin with their persistent fields, so the first loss says most.
             if restart.is_some() && self.all[step].changes.is_empty() {
-                self.all[step].context.extend(writer.filter(|it| server.unsaved.contains(it)));
+                self.all[step]
+                    .context_steps
+                    .extend(writer.filter(|it| server.unsaved_steps.contains(it)));
             }
             self.all[step].changes.push((peer, change, writer));
             self.all[step].sites.push(Arc::clone(&site));
@@ -68,13 +72,13 @@ impl Steps {
         {
             let server = self.server(server);
             let is_new = server.snapshot.replace(snapshot).is_some_and(|old| old != snapshot);
-            server.saver = Some(event.thread);
+            server.saving_thread = Some(event.thread);
             // A constructor may save again what it has read.
-            if server.restart.is_none() {
+            if server.pending_restart.is_none() {
                 server.saved_at = Some(event.t);
-                server.unsaved.clear();
+                server.unsaved_steps.clear();
             }
-            server.saved_by = step.or(server.saved_by);
+            server.last_save_step = step.or(server.last_save_step);
             if let Some(call) = handled.map(|call| &mut self.all[call]) {
                 call.has_saved = true;
                 // A handler that rejects a snapshot may save the old one again.
@@ -101,10 +105,10 @@ impl Steps {
             });
             return step;
         }
-        let changed_by = self.server(peer).changed_by;
+        let last_change_step = self.server(peer).last_change_step;
         let thread = self.thread(event).clone();
         let ongoing = thread.latest.filter(|_| thread.is_in_step);
-        if let Some(step) = thread.replied_call.or(ongoing) {
+        if let Some(step) = thread.last_reply_step.or(ongoing) {
             let earlier = &self.all[step];
             let is_twice = |new: &Change| {
                 earlier
@@ -112,23 +116,23 @@ impl Steps {
                     .iter()
                     .any(|(server, old, _)| *server == peer && old.path == new.path)
             };
-            let is_quick = thread.replied_call.is_some() || event.t < earlier.t + MILLISECOND;
+            let is_quick = thread.last_reply_step.is_some() || event.t < earlier.t + MILLISECOND;
             let is_late = event.t > earlier.t + crate::run_stats::LATE_NANOS;
-            let is_in_order = changed_by.is_none_or(|other| other <= step);
+            let is_in_order = last_change_step.is_none_or(|other| other <= step);
             if is_quick && !is_late && is_in_order && !changes.iter().any(is_twice) {
                 return step;
             }
         }
         let site = site_of(event);
         let mut text = match event.server {
-            Some(_) if site.is_empty() => self.actor(event),
-            Some(_) => format!("{} at {site}", self.actor(event)),
+            Some(_) if site.is_empty() => self.thread_name(event),
+            Some(_) => format!("{} at {site}", self.thread_name(event)),
             None => format!("{party}, called by {}, at {site}", self.party(event)),
         };
         let mut continuation = None;
-        if let Some(index) = thread.replied_call.or(thread.handled_call) {
+        if let Some(index) = thread.last_reply_step.or(thread.handled_call) {
             let call = &self.all[index];
-            let reply = thread.replied_call.and(call.reply.as_deref());
+            let reply = thread.last_reply_step.and(call.reply.as_deref());
             let returned = call.call.as_ref().and_then(|call| call.returned);
             let waited = returned.map_or(0, |(t, _)| event.t - t) / MILLISECOND;
             let head = match reply {

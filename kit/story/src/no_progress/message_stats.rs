@@ -6,7 +6,7 @@ use record::debug::split;
 use record::progress::Messages;
 use record::words::fields;
 
-use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf};
+use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
 use crate::layout::collapse;
 use crate::payload;
 
@@ -71,8 +71,8 @@ impl FieldStats {
         values.dedup();
         // The outer names of a nested field would fill the line.
         let is_unique =
-            all.iter().filter(|other| leaf(&other.name) == leaf(&self.name)).count() == 1;
-        let name = if is_unique { leaf(&self.name) } else { &self.name };
+            all.iter().filter(|other| leaf_name(&other.name) == leaf_name(&self.name)).count() == 1;
+        let name = if is_unique { leaf_name(&self.name) } else { &self.name };
         format!("{name}{}{}", if name.is_empty() { "" } else { "=" }, values.join(" … "))
     }
 }
@@ -81,8 +81,8 @@ impl FieldStats {
 #[derive(Debug, Default)]
 pub(super) struct MessageStats {
     pub(super) count: u64,
-    /// The number of the last messages that are equal.
-    pub(super) equal: u64,
+    /// The number of identical messages at the end of the series.
+    pub(super) identical_streak: u64,
     pub(super) latest: String,
     /// The fields of the messages before `unparsed`.
     parsed: Option<Vec<FieldStats>>,
@@ -93,10 +93,10 @@ impl MessageStats {
     pub(super) fn add(&mut self, json: &str) {
         self.count += 1;
         if self.count > 1 && self.latest == json {
-            self.equal += 1;
+            self.identical_streak += 1;
             return;
         }
-        self.equal = 1;
+        self.identical_streak = 1;
         json.clone_into(&mut self.latest);
         self.unparsed.push(json.to_owned());
         if self.unparsed.len() > MAX_UNPARSED {
@@ -136,7 +136,7 @@ impl MessageStats {
         all.unwrap_or_default()
     }
 
-    pub(super) fn messages(&self) -> Messages {
+    pub(super) fn summarize(&self) -> Messages {
         let mut messages = Messages::default();
         messages.count = self.count;
         let fields = self.fields();
@@ -160,7 +160,7 @@ fn abbreviate(value: &str) -> String {
     if is_short {
         return super::run_length_encode(value);
     }
-    if let Some(num) = heuristics::stored_config(value) {
+    if let Some(num) = heuristics::json_config_number(value) {
         return format!("{{{CONFIG_NUM_FIELD}={num} ..}}");
     }
     // Such a pair is a value and its version.
@@ -197,7 +197,6 @@ pub(super) fn reply_kind(json: &str) -> String {
     kind
 }
 
-/// Returns the shards that a request names.
 pub(super) fn shards_of(json: &str) -> BTreeSet<u64> {
     if !heuristics::mentions_shard(json) {
         return BTreeSet::new();

@@ -8,18 +8,17 @@ use record::description;
 use record::progress::Field;
 use record::step::Step;
 
-use super::{MILLISECOND, seconds, server_list};
-use crate::heuristics::{self, Counter, counter, shard_items};
+use super::{MILLISECOND, fmt_secs, server_list};
+use crate::heuristics::{self, Counter, counter_kind, shard_items};
 use crate::layout::collapse;
 use crate::{payload, render};
 
 /// Longer values are summarized.
-const MAX_LEN: usize = 64;
+const MAX_VALUE_LEN: usize = 64;
 
 #[derive(Debug, Default)]
 struct State {
     read_at: u64,
-    /// The names of the fields, and their values.
     values: Vec<(String, String)>,
 }
 
@@ -27,7 +26,7 @@ struct State {
 pub(super) struct States {
     servers: BTreeMap<u64, State>,
     /// The bytes of each server's saved state and snapshot.
-    saved: BTreeMap<u64, [u64; 2]>,
+    persisted_sizes: BTreeMap<u64, [u64; 2]>,
     /// The lines that have changed each field, the latest first.
     sites: BTreeMap<String, Vec<String>>,
 }
@@ -61,18 +60,19 @@ impl States {
     /// Returns whether a server's state shows entries that are committed, but not applied.
     pub(super) fn has_backlog(&self, server: u64) -> bool {
         let Some(State { values, .. }) = self.servers.get(&server) else { return false };
-        let number = |kind| values.iter().find(|it| counter(&it.0) == Some(kind))?.1.parse().ok();
+        let number =
+            |kind| values.iter().find(|it| counter_kind(&it.0) == Some(kind))?.1.parse().ok();
         let numbers: Option<(u64, u64)> = number(Counter::Applied).zip(number(Counter::Commit));
         numbers.is_some_and(|(applied, commit)| applied < commit)
     }
 
-    pub(super) fn save(&mut self, server: u64, state: u64, snapshot: u64) {
-        self.saved.insert(server, [state, snapshot]);
+    pub(super) fn record_save(&mut self, server: u64, state: u64, snapshot: u64) {
+        self.persisted_sizes.insert(server, [state, snapshot]);
     }
 
     pub(super) fn retain(&mut self, keep: impl Fn(u64) -> bool) {
         self.servers.retain(|&id, _| keep(id));
-        self.saved.retain(|&id, _| keep(id));
+        self.persisted_sizes.retain(|&id, _| keep(id));
     }
 
     /// Names the servers whose states could not be read at the end.
@@ -83,18 +83,21 @@ impl States {
         let who = server_list(stale.iter().map(|(id, _)| **id));
         Some(format!(
             "{who} could not be read at the end: the state is as old as {}",
-            seconds(oldest)
+            fmt_secs(oldest)
         ))
     }
 
     /// Quotes the longest field of all servers, if the table has only its summary.
-    pub(super) fn describe_longest(&self) -> Option<String> {
+    pub(super) fn describe_longest_field(&self) -> Option<String> {
         let all = self.servers.iter().flat_map(|(id, it)| it.values.iter().map(move |it| (id, it)));
         let (id, (name, value)) = all.rev().max_by_key(|(_, (_, value))| value.len())?;
         let value = payload::plain_field(name, value);
-        let contents =
-            without_middle(&payload::shorten(&value, render::WIDE_LIMIT, &[]), 2 * MAX_LEN);
-        (value.len() > MAX_LEN).then(|| format!("the longest field is on S{id}: {name}={contents}"))
+        let contents = without_middle(
+            &payload::shorten(&value, render::WIDE_LIST_BYTES, &[]),
+            2 * MAX_VALUE_LEN,
+        );
+        (value.len() > MAX_VALUE_LEN)
+            .then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }
 
     /// Returns the fields in the order of their descriptions. `shard` is the one that is stuck.
@@ -106,7 +109,7 @@ impl States {
                 self.add(&mut fields, &name, id, value);
             }
         }
-        for (&id, [state, snapshot]) in &self.saved {
+        for (&id, [state, snapshot]) in &self.persisted_sizes {
             self.add(&mut fields, "saved state", id, format!("{state} bytes"));
             self.add(&mut fields, "saved snapshot", id, format!("{snapshot} bytes"));
         }
@@ -129,7 +132,7 @@ impl States {
 
 /// The names of a configuration's servers are long, and the report has a line for them.
 fn is_server_list(field: &str) -> bool {
-    field.contains('.') && heuristics::mentions_groups(heuristics::leaf(field))
+    field.contains('.') && heuristics::mentions_groups(heuristics::leaf_name(field))
 }
 
 /// Abbreviates a field, and returns its name and value. Recurses into a long struct or option, and
@@ -138,7 +141,7 @@ fn shorten_field(name: &str, value: &str, shard: Option<u64>) -> (String, String
     let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
     let fields = description::fields(inner.unwrap_or(value));
     let is_item = name.is_empty() && value.contains(" { ");
-    if (value.len() > MAX_LEN || is_item) && fields.len() > 1 {
+    if (value.len() > MAX_VALUE_LEN || is_item) && fields.len() > 1 {
         let mut pairs = Vec::new();
         for (name, value) in fields.iter().filter(|(name, _)| !heuristics::mentions_groups(name)) {
             let (name, value) = shorten_field(name, value, shard);
@@ -147,8 +150,8 @@ fn shorten_field(name: &str, value: &str, shard: Option<u64>) -> (String, String
         return (name.to_owned(), format!("{{{}}}", pairs.join(", ")));
     }
     // Equal maps may list their keys in different orders.
-    let is_small_map = value.starts_with('{') && value.len() <= 16 * MAX_LEN;
-    let text = summary(&if is_small_map { canonical(value) } else { value.to_owned() });
+    let is_small_map = value.starts_with('{') && value.len() <= 16 * MAX_VALUE_LEN;
+    let text = summarize_value(&if is_small_map { canonical(value) } else { value.to_owned() });
     let item = shard.and_then(|shard| shard_items(name, value)?.remove_entry(&shard));
     let Some((shard, item)) = item else { return (name.to_owned(), text) };
     let (_, item) = shorten_field("", item, None);
@@ -162,24 +165,24 @@ fn shorten_field(name: &str, value: &str, shard: Option<u64>) -> (String, String
 }
 
 /// Abbreviates a value. A collection is reduced to its length, variants or keys.
-fn summary(value: &str) -> String {
+fn summarize_value(value: &str) -> String {
     let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
     let is_log = value.starts_with('[') && value.contains(" { ");
-    if value.len() <= MAX_LEN && !is_log {
+    if value.len() <= MAX_VALUE_LEN && !is_log {
         return super::run_length_encode(value);
     }
     if value.starts_with('"') {
         return "\"..\"".to_owned();
     }
     let Some(inner) = inner else {
-        return without_middle(&collapse(value), MAX_LEN / 2);
+        return without_middle(&collapse(value), MAX_VALUE_LEN / 2);
     };
     let items = split(inner);
     let count =
         if items.len() == 1 { "1 item".to_owned() } else { format!("{} items", items.len()) };
     let mut variants: BTreeMap<&str, usize> = BTreeMap::new();
     for item in &items {
-        *variants.entry(variant(item)).or_default() += 1;
+        *variants.entry(variant_name(item)).or_default() += 1;
     }
     if (2..=4).contains(&variants.len()) && !variants.contains_key("") {
         let counts = Vec::from_iter(variants.iter().map(|(name, n)| format!("{n} {name}")));
@@ -190,9 +193,9 @@ fn summary(value: &str) -> String {
         return format!("[{count}]");
     }
     match keys.join(",") {
-        _ if items.len() == 1 && value.len() <= 3 * MAX_LEN => value.to_owned(),
+        _ if items.len() == 1 && value.len() <= 3 * MAX_VALUE_LEN => value.to_owned(),
         // A key that is a struct has been cut at its first field.
-        keys if keys.len() <= MAX_LEN / 2 && !keys.contains('{') => {
+        keys if keys.len() <= MAX_VALUE_LEN / 2 && !keys.contains('{') => {
             format!("{{keys {keys}}}")
         }
         _ => format!("{{{count}}}"),
@@ -200,7 +203,7 @@ fn summary(value: &str) -> String {
 }
 
 /// Returns the first variant without values in an item, such as `Done`, or else its first name.
-fn variant(item: &str) -> &str {
+fn variant_name(item: &str) -> &str {
     // Words in strings are data.
     let code = item.split('"').next().unwrap_or_default();
     let mut names = code.split([',', ':', '}']).map(str::trim);

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use record::step::{Site, Step, What};
 
 use super::message_stats::{MessageStats, shards_of};
-use super::rpc_stats::{Call, RpcStats};
-use super::{LONG_WAIT, seconds};
+use super::rpc_stats::{PendingCall, RpcStats};
+use super::{LONG_WAIT_NANOS, fmt_secs};
 use crate::collections::IdMap;
 use crate::payload;
 use crate::rejections::is_wrong_leader;
@@ -36,9 +36,9 @@ pub(super) struct Operation {
     is_from_test: bool,
     /// Keyed by whether the thread is a handler, and by call site.
     timeouts: BTreeMap<(bool, String), Timeouts>,
-    requests: VecDeque<Request>,
+    requests: VecDeque<RequestSeries>,
     /// The number of calls before `requests`.
-    dropped: u64,
+    omitted_calls: u64,
 }
 
 /// The timeouts at one call site.
@@ -49,12 +49,12 @@ struct Timeouts {
     last: u64,
     thread: u64,
     /// How often the same thread has waited again.
-    repeated: u64,
+    same_thread_count: u64,
 }
 
 /// Calls in a row with the same method and arguments.
 #[derive(Debug, Default)]
-struct Request {
+struct RequestSeries {
     since: u64,
     count: u64,
     method: String,
@@ -75,9 +75,8 @@ struct Outcome {
 /// A call of an operation whose handler has not returned.
 #[derive(Debug)]
 pub(super) struct HandlerCall {
-    /// The thread of the operation.
-    pub(super) owner: u64,
-    /// The owner, or else the handler that has made the call.
+    pub(super) client_thread: u64,
+    /// The client thread, or else the handler that has made the call.
     caller: u64,
     pub(super) since: u64,
     /// The method and the call site.
@@ -91,9 +90,9 @@ pub(super) struct Operations {
     /// The function whose calls are kept after they have returned.
     pub(super) watched_function: Option<String>,
     /// The latest such call of each thread, with its end.
-    returned: BTreeMap<u64, (Operation, u64)>,
-    /// By the number of the call.
-    sent: IdMap<HandlerCall>,
+    watched_calls: BTreeMap<u64, (Operation, u64)>,
+    /// Keyed by call number.
+    undelivered: IdMap<HandlerCall>,
     /// By the thread of the handler.
     pub(super) handlers: IdMap<HandlerCall>,
     /// The calls of servers and controllers that name a shard: by shard, calling server and method.
@@ -136,32 +135,37 @@ impl Operations {
         })
     }
 
-    /// Records a step before `links` sees it. `client` maps a thread to the client it works for.
+    /// Records a step before `rpc_stats` sees it. `client` maps a thread to the client it works for.
     pub(super) fn record(
         &mut self,
         step: &Step<'_>,
-        links: &RpcStats,
+        rpc_stats: &RpcStats,
         client: &dyn Fn(u64) -> u64,
     ) {
         match step.what {
             What::Result { .. } if self.in_test_call(step.thread) => {}
             What::Result { .. } | What::Leave => self.end(step),
             What::Request { call, message: Some(message), .. } => {
-                let Some((thread, ongoing)) = links.caller_of(message) else { return };
+                let Some((thread, ongoing)) = rpc_stats.caller_of(message) else { return };
                 let caller = client(thread);
-                let owner = self.handlers.get(&caller).map_or(caller, |handling| handling.owner);
+                let owner =
+                    self.handlers.get(&caller).map_or(caller, |handling| handling.client_thread);
                 if self.pending.contains_key(&owner) {
-                    let handling =
-                        HandlerCall { owner, caller, since: step.t, call: ongoing.name() };
-                    self.sent.insert(call, handling);
+                    let handling = HandlerCall {
+                        client_thread: owner,
+                        caller,
+                        since: step.t,
+                        call: ongoing.name(),
+                    };
+                    self.undelivered.insert(call, handling);
                 }
             }
             What::Deliver { call } => {
-                if let Some(handling) = self.sent.remove(&call) {
+                if let Some(handling) = self.undelivered.remove(&call) {
                     self.handlers.insert(step.thread, handling);
                 }
             }
-            What::End { call, .. } => _ = self.sent.remove(&call),
+            What::End { call, .. } => _ = self.undelivered.remove(&call),
             What::Response { .. } => _ = self.handlers.remove(&step.thread),
             What::Shard { shard } => {
                 if let Some(operation) = self.pending.get_mut(&step.thread) {
@@ -171,18 +175,18 @@ impl Operations {
             What::Return { reply, .. } => {
                 match self.pending.get_mut(&client(step.thread)) {
                     Some(operation) if !operation.is_from_test => return,
-                    Some(operation) => operation.add_call(links, step.thread, reply),
+                    Some(operation) => operation.add_call(rpc_stats, step.thread, reply),
                     None => {}
                 }
-                let Some(call) = links.call_of(step.thread) else { return };
+                let Some(call) = rpc_stats.call_of(step.thread) else { return };
                 for shard in shards_of(&call.arguments) {
                     let key = (shard, step.server, call.key.name().to_owned());
-                    self.transfers.entry(key).or_default().add_call(links, step.thread, reply);
+                    self.transfers.entry(key).or_default().add_call(rpc_stats, step.thread, reply);
                 }
             }
             What::Timer => {
                 let handling = self.handlers.get(&step.thread);
-                let owner = handling.map_or(client(step.thread), |handling| handling.owner);
+                let owner = handling.map_or(client(step.thread), |handling| handling.client_thread);
                 if let Some(site) = step.site
                     && let Some(operation) = self.pending.get_mut(&owner)
                     && handling.is_none_or(|handling| handling.since >= operation.since)
@@ -198,7 +202,7 @@ impl Operations {
         if let Some(operation) = self.pending.remove(&step.thread)
             && operation.text.split('(').next() == self.watched_function.as_deref()
         {
-            self.returned.insert(step.thread, (operation, step.t));
+            self.watched_calls.insert(step.thread, (operation, step.t));
         }
     }
 
@@ -210,7 +214,12 @@ impl Operations {
 
     /// Lists the last requests that name a shard, one for each caller and method. Of the `ongoing`
     /// calls the oldest follows, unless it is just the next try.
-    pub(super) fn transfer_lines(&self, shard: u64, ongoing: &[&Call], end: u64) -> Vec<String> {
+    pub(super) fn transfer_lines(
+        &self,
+        shard: u64,
+        ongoing: &[&PendingCall],
+        end: u64,
+    ) -> Vec<String> {
         let calls = self.transfers.iter().filter(|(key, _)| key.0 == shard);
         let mut last =
             Vec::from_iter(calls.filter_map(|(key, it)| Some((key.1, it.requests.back()?))));
@@ -218,14 +227,15 @@ impl Operations {
         last.drain(..last.len().saturating_sub(MAX_SHARD_CALLS));
         // A new leader repeats its predecessor's request. Show it only if the reply differs.
         last.dedup_by_key(|(_, it)| {
-            let answer = it.outcomes.iter().rfind(|it| is_answer(it)).map(|it| it.reply.clone());
+            let answer =
+                it.outcomes.iter().rfind(|it| is_leader_reply(it)).map(|it| it.reply.clone());
             (it.method.clone(), format_numbers(&it.arguments), answer)
         });
         let mut lines = Vec::new();
         let mut seen_sites = BTreeSet::new();
         for (server, request) in &last {
             let mut line = request.describe(format_numbers);
-            // A controller's line is that of a group's clerk, and says no more than the method.
+            // A controller's call site is inside a group's clerk, and adds nothing to the method.
             if let Some(server) = server {
                 line = format!("S{server} at {line}");
                 if seen_sites.insert(&request.site) {
@@ -234,28 +244,34 @@ impl Operations {
             }
             lines.push(line);
         }
-        let is_informative = |call: &&&Call| {
+        let is_informative = |call: &&&PendingCall| {
             let is_retry = last.iter().any(|(_, it)| it.arguments == call.arguments);
             shards_of(&call.arguments).contains(&shard)
-                && (!is_retry || call.since + LONG_WAIT <= end)
+                && (!is_retry || call.since + LONG_WAIT_NANOS <= end)
         };
         if let Some(call) = ongoing.iter().filter(is_informative).min_by_key(|call| call.since) {
             let request = format!("{} {}", call.key.name(), format_numbers(&call.arguments));
-            lines.push(format!("{} {request} ⇒ no reply yet ({})", seconds(call.since), call.site));
+            lines.push(format!(
+                "{} {request} ⇒ no reply yet ({})",
+                fmt_secs(call.since),
+                call.site
+            ));
         }
         lines
     }
 
     /// Lists the RPCs that the watched function made when this thread last called it.
     pub(super) fn describe_returned(&self, thread: u64) -> Vec<String> {
-        let Some((operation, end)) = self.returned.get(&thread) else { return Vec::new() };
-        let calls = match operation.dropped {
+        let Some((operation, end)) = self.watched_calls.get(&thread) else {
+            return Vec::new();
+        };
+        let calls = match operation.omitted_calls {
             _ if operation.requests.is_empty() => "without a call".to_owned(),
             0 => "after these calls:".to_owned(),
             dropped => format!("after {dropped} other calls, and then these:"),
         };
         let mut lines =
-            vec![format!("{} returned at {}, {calls}", operation.name(), seconds(*end))];
+            vec![format!("{} returned at {}, {calls}", operation.name(), fmt_secs(*end))];
         for request in &operation.requests {
             lines.push(format!("{} ({})", request.describe(format_fields), request.site));
         }
@@ -271,30 +287,31 @@ impl Operation {
     fn add_timeout(&mut self, step: &Step<'_>, site: Site<'_>, is_handler: bool) {
         let new = Timeouts { first: step.t, ..Timeouts::default() };
         let timeouts = self.timeouts.entry((is_handler, site.to_string())).or_insert(new);
-        timeouts.repeated += u64::from(timeouts.count > 0 && timeouts.thread == step.thread);
+        timeouts.same_thread_count +=
+            u64::from(timeouts.count > 0 && timeouts.thread == step.thread);
         timeouts.count += 1;
         timeouts.last = step.t;
         timeouts.thread = step.thread;
     }
 
-    fn add_call(&mut self, links: &RpcStats, thread: u64, reply: Option<&str>) {
-        let Some(call) = links.call_of(thread) else { return };
+    fn add_call(&mut self, rpc_stats: &RpcStats, thread: u64, reply: Option<&str>) {
+        let Some(call) = rpc_stats.call_of(thread) else { return };
         let method = call.key.name();
         if self
             .requests
             .back()
             .is_none_or(|it| it.method != method || it.arguments != call.arguments)
         {
-            self.requests.push_back(Request {
+            self.requests.push_back(RequestSeries {
                 since: call.since,
                 method: method.to_owned(),
                 arguments: call.arguments.clone(),
                 site: call.site.clone(),
-                ..Request::default()
+                ..RequestSeries::default()
             });
         }
         if self.requests.len() > MAX_REQUESTS {
-            self.dropped += self.requests.pop_front().map_or(0, |request| request.count);
+            self.omitted_calls += self.requests.pop_front().map_or(0, |request| request.count);
         }
         let request = self.requests.back_mut().expect("there is one now");
         request.count += 1;
@@ -305,14 +322,14 @@ impl Operation {
         request.outcomes.push_back(Outcome { server, reply, count: dropped + 1 });
         if request.outcomes.len() > MAX_OUTCOMES {
             let unanswered =
-                request.outcomes.iter().take(MAX_OUTCOMES).position(|it| !is_answer(it));
+                request.outcomes.iter().take(MAX_OUTCOMES).position(|it| !is_leader_reply(it));
             request.outcomes.remove(unanswered.unwrap_or(0));
         }
     }
 
     /// Returns the call sites at which the client, or its handlers, still poll, with descriptions.
-    pub(super) fn polls(&self, in_handlers: bool, end: u64) -> Vec<(&str, String)> {
-        let cutoff = end.saturating_sub(LONG_WAIT.max((end.saturating_sub(self.since)) / 4));
+    pub(super) fn polling_sites(&self, in_handlers: bool, end: u64) -> Vec<(&str, String)> {
+        let cutoff = end.saturating_sub(LONG_WAIT_NANOS.max((end.saturating_sub(self.since)) / 4));
         let mut polls = Vec::new();
         let mut all = Vec::from_iter(&self.timeouts);
         all.sort_by_key(|(_, timeouts)| timeouts.first);
@@ -320,13 +337,13 @@ impl Operation {
             if *is_handler != in_handlers || timeouts.count < MIN_POLLS || timeouts.last < cutoff {
                 continue;
             }
-            let what = match (in_handlers, timeouts.repeated + 1) {
+            let what = match (in_handlers, timeouts.same_thread_count + 1) {
                 (false, _) => "it polls",
                 (true, 1) => "its handlers reach a timeout",
                 (true, waits) if waits == timeouts.count => "its handler polls",
                 (true, _) => "its handlers poll",
             };
-            let times = format!("{} times since {}", timeouts.count, seconds(timeouts.first));
+            let times = format!("{} times since {}", timeouts.count, fmt_secs(timeouts.first));
             polls.push((site.as_str(), format!("{what} at {site}, {times}")));
         }
         // The clerk of a sharded service also polls inside the clerks that it uses.
@@ -337,14 +354,14 @@ impl Operation {
     }
 }
 
-impl Request {
+impl RequestSeries {
     fn describe(&self, format_arguments: fn(&str) -> String) -> String {
         let mut previous = None;
         let mut outcomes = Vec::new();
-        let has_answer = self.outcomes.iter().any(is_answer);
+        let has_answer = self.outcomes.iter().any(is_leader_reply);
         let mut count = 0;
         for outcome @ Outcome { server, reply, .. } in &self.outcomes {
-            if has_answer && reply.is_some() && !is_answer(outcome) {
+            if has_answer && reply.is_some() && !is_leader_reply(outcome) {
                 continue;
             }
             count += outcome.count;
@@ -355,20 +372,20 @@ impl Request {
         let hidden = self.count - count;
         let more = if hidden > 0 { format!("; {hidden} more not shown") } else { String::new() };
         let times = if count > 1 { format!("{count}× ") } else { String::new() };
-        let (since, arguments) = (seconds(self.since), format_arguments(&self.arguments));
+        let (since, arguments) = (fmt_secs(self.since), format_arguments(&self.arguments));
         format!("{since} {times}{} {arguments} ⇒ {}{more}", self.method, outcomes.join(", then "))
     }
 }
 
 /// Returns whether an outcome is a reply other than a follower's rejection.
-fn is_answer(outcome: &Outcome) -> bool {
+fn is_leader_reply(outcome: &Outcome) -> bool {
     outcome.reply.as_ref().is_some_and(|reply| !is_wrong_leader(reply))
 }
 
 fn fields(json: &str) -> Vec<String> {
     let mut stats = MessageStats::default();
     stats.add(json);
-    stats.messages().fields
+    stats.summarize().fields
 }
 
 fn format_fields(json: &str) -> String {

@@ -6,7 +6,7 @@ use super::operations::Operation;
 use super::rpc_stats::RpcStats;
 use super::states::States;
 use super::threads::Threads;
-use super::{LONG_WAIT, MILLISECOND, seconds, server_list};
+use super::{LONG_WAIT_NANOS, MILLISECOND, fmt_secs, server_list};
 use crate::steps::Party;
 
 const MAX_CHAIN_LEN: usize = 4;
@@ -14,7 +14,7 @@ const MAX_CHAIN_LEN: usize = 4;
 /// Describes the relevant blocked threads, each at most once.
 pub(super) struct WaitReporter<'a> {
     pub(super) threads: &'a Threads,
-    pub(super) links: &'a RpcStats,
+    pub(super) rpc_stats: &'a RpcStats,
     pub(super) end: u64,
     pub(super) reported: Vec<u64>,
 }
@@ -22,17 +22,17 @@ pub(super) struct WaitReporter<'a> {
 impl WaitReporter<'_> {
     /// Follows an operation from its thread to the handler of its call, and on to the holder of a
     /// lock or the receiver of a channel.
-    pub(super) fn chain(&mut self, mut thread: u64, operation: &Operation) -> Vec<String> {
+    pub(super) fn describe_chain(&mut self, mut thread: u64, operation: &Operation) -> Vec<String> {
         let more = match self.threads.pending().count() - 1 {
             0 => String::new(),
             count => format!("; {count} more pending"),
         };
-        let (since, client) = (seconds(operation.since), &operation.client);
+        let (since, client) = (fmt_secs(operation.since), &operation.client);
         let shard = operation.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
         let mut lines =
             vec![format!("pending since {since}: {client}: {}{shard}{more}", operation.name())];
-        let mut polls = operation.polls(false, self.end);
-        let mut handler_polls = operation.polls(true, self.end);
+        let mut polls = operation.polling_sites(false, self.end);
+        let mut handler_polls = operation.polling_sites(true, self.end);
         let mut subject = "it";
         while self.reported.len() < MAX_CHAIN_LEN && !self.reported.contains(&thread) {
             self.reported.push(thread);
@@ -41,14 +41,14 @@ impl WaitReporter<'_> {
             let site = live.and_then(|live| live.site.as_deref());
             let is_polling = polls.iter().any(|(poll_site, _)| Some(*poll_site) == site);
             lines.extend(polls.drain(..).map(|(_, sentence)| sentence));
-            if let Some((since, wait)) = self.wait_of(thread)
+            if let Some((since, wait)) = self.describe_wait(thread)
                 && !is_polling
                 && (handler.is_none() || site.is_some())
-                && (self.reported.len() > 1 || self.is_long(since))
+                && (self.reported.len() > 1 || self.is_long_wait(since))
             {
-                lines.push(format!("{subject} has waited {wait} since {}", seconds(since)));
+                lines.push(format!("{subject} has waited {wait} since {}", fmt_secs(since)));
             }
-            if let Some((other, role)) = live.and_then(|live| live.awaited) {
+            if let Some((other, role)) = live.and_then(|live| live.blocked_on) {
                 (thread, subject) = (other, role);
             } else if let Some((other, sentence)) = handler {
                 lines.push(sentence);
@@ -63,12 +63,13 @@ impl WaitReporter<'_> {
     /// Returns the latest handler that is slow to answer a call of this thread, and its sentence.
     fn handler_of(&self, caller: u64, operation: &Operation) -> Option<(u64, String)> {
         // A recent call is healthy, unless it takes most of the operation's time.
-        let slow = (self.end.saturating_sub(operation.since) / 2).clamp(MILLISECOND, LONG_WAIT);
+        let slow =
+            (self.end.saturating_sub(operation.since) / 2).clamp(MILLISECOND, LONG_WAIT_NANOS);
         for (thread, handling) in self.threads.operations.handlers_of(caller, operation.since) {
             if let Some(live) = self.threads.live.get(&thread)
                 && handling.since + slow < self.end
             {
-                let (server, since) = (&live.party, seconds(handling.since));
+                let (server, since) = (&live.party, fmt_secs(handling.since));
                 let sentence =
                     format!("{server} has not answered its {}, sent at {since}", handling.call);
                 return Some((thread, sentence));
@@ -79,32 +80,38 @@ impl WaitReporter<'_> {
 
     /// Describes the other stuck threads, then those on `suspects` that leave work undone, then
     /// those that have ended. Calls since `cutoff` count as ongoing.
-    pub(super) fn others(&self, suspects: &[u64], states: &States, cutoff: u64) -> Vec<String> {
+    pub(super) fn other_waits(
+        &self,
+        suspects: &[u64],
+        states: &States,
+        cutoff: u64,
+    ) -> Vec<String> {
         // Servers have clerks too, so they may wait at the same line as clients.
         let mut groups: BTreeMap<(bool, bool, String), (Vec<&Party>, u64)> = BTreeMap::new();
         for (&thread, live) in &self.threads.live {
-            let Some((since, mut wait)) = self.wait_of(thread) else { continue };
-            let is_behind_call = live.awaited.is_some_and(|it| self.links.call_of(it.0).is_some());
+            let Some((since, mut wait)) = self.describe_wait(thread) else { continue };
+            let is_behind_call =
+                live.blocked_on.is_some_and(|it| self.rpc_stats.call_of(it.0).is_some());
             if self.threads.is_idle_worker(thread) && !is_behind_call {
                 continue;
             }
             let server = live.party.server();
-            let is_stuck = live.awaited.is_some() || self.threads.is_awaited(thread);
+            let is_stuck = live.blocked_on.is_some() || self.threads.is_awaited(thread);
             // The wait chain already covers the clients.
             let is_listed =
                 self.reported.contains(&thread) || self.threads.is_client_thread(thread);
-            let has_gone_silent =
-                self.threads.callers.contains(&thread) && self.links.last_call_time() < cutoff;
+            let has_gone_silent = self.threads.active_background.contains(&thread)
+                && self.rpc_stats.last_call_time() < cutoff;
             let is_suspect = server.is_some_and(|server| {
                 suspects.contains(&server) && (has_gone_silent || states.has_backlog(server))
             });
             let is_busy =
-                self.links.call_of(thread).is_some() && !self.threads.operations.has_clients;
-            if is_listed || !self.is_long(since) || !(is_stuck || is_suspect || is_busy) {
+                self.rpc_stats.call_of(thread).is_some() && !self.threads.operations.has_clients;
+            if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect || is_busy) {
                 continue;
             }
-            if let Some((other, role)) = live.awaited
-                && let Some((_, further)) = self.wait_of(other)
+            if let Some((other, role)) = live.blocked_on
+                && let Some((_, further)) = self.describe_wait(other)
             {
                 wait += &format!("; {role} waits {further}");
             }
@@ -115,14 +122,14 @@ impl WaitReporter<'_> {
         }
         let mut lines = Vec::new();
         for ((.., wait), (parties, latest)) in groups {
-            let span = seconds(self.end - latest);
+            let span = fmt_secs(self.end - latest);
             let how = match parties.len() {
                 1 => format!("a thread has waited {span}"),
                 count => format!("at least {count} threads have waited {span} or more"),
             };
             lines.push(format!("{}: {how} {wait}", format_parties(&parties)));
         }
-        for (site, ids) in self.threads.ended() {
+        for (site, ids) in self.threads.exited_by_spawn_site() {
             lines.push(format!(
                 "{}: a thread that was started at {site} has ended",
                 server_list(ids)
@@ -132,15 +139,15 @@ impl WaitReporter<'_> {
     }
 
     /// Returns when and where a thread began to wait in the code under test.
-    fn wait_of(&self, thread: u64) -> Option<(u64, String)> {
-        self.links.wait_of(thread).or_else(|| {
+    fn describe_wait(&self, thread: u64) -> Option<(u64, String)> {
+        self.rpc_stats.describe_wait(thread).or_else(|| {
             let live = self.threads.live.get(&thread)?;
             Some((live.since?, format!("in {} at {}", live.operation, live.site.as_ref()?)))
         })
     }
 
-    fn is_long(&self, since: u64) -> bool {
-        since + LONG_WAIT <= self.end
+    fn is_long_wait(&self, since: u64) -> bool {
+        since + LONG_WAIT_NANOS <= self.end
     }
 }
 

@@ -33,7 +33,7 @@ pub(super) struct LiveThread {
     /// Its source location, if that is in the code under test.
     pub(super) site: Option<String>,
     /// The thread that it waits for, and a description of that thread's role.
-    pub(super) awaited: Option<(u64, &'static str)>,
+    pub(super) blocked_on: Option<(u64, &'static str)>,
 }
 
 #[derive(Debug, Default)]
@@ -41,28 +41,27 @@ pub(super) struct Threads {
     origins: Vec<Origin>,
     kills: IdMap<u32>,
     pub(super) operations: Operations,
-    /// The server whose constructor runs.
-    booting: Option<u64>,
-    /// The threads that the constructors of the living servers have started: server, thread, line.
+    booting_server: Option<u64>,
+    /// Threads spawned by the constructors of live servers: server, thread and call site.
     background: Vec<(u64, u64, String)>,
     /// For each of these threads, the one that has last received from it.
-    receivers: BTreeMap<u64, u64>,
+    last_receivers: BTreeMap<u64, u64>,
     /// Those of them that have made calls, or have started threads.
-    pub(super) callers: BTreeSet<u64>,
+    pub(super) active_background: BTreeSet<u64>,
     pub(super) live: BTreeMap<u64, LiveThread>,
 }
 
 impl Threads {
-    pub(super) fn record(&mut self, step: &Step<'_>, links: &RpcStats) {
+    pub(super) fn record(&mut self, step: &Step<'_>, rpc_stats: &RpcStats) {
         let origins = &self.origins;
-        self.operations.record(step, links, &|thread| match origins.get(thread as usize) {
+        self.operations.record(step, rpc_stats, &|thread| match origins.get(thread as usize) {
             Some(&Origin::Client(client)) => client.into(),
             _ => thread,
         });
         if matches!(step.what, What::Call { .. } | What::Spawn { .. })
             && self.background.iter().any(|it| it.1 == step.thread)
         {
-            self.callers.insert(step.thread);
+            self.active_background.insert(step.thread);
         }
         match step.what {
             What::Spawn { child } => self.spawn(step, child),
@@ -70,8 +69,8 @@ impl Threads {
                 let origin = step.server.map(|id| self.server_origin(id, true)).unwrap_or_default();
                 self.set_origin(step.thread, origin);
             }
-            What::Fault(Fault::Boot { peer }) => self.booting = Some(peer),
-            What::Started { .. } => self.booting = None,
+            What::Fault(Fault::Boot { peer }) => self.booting_server = Some(peer),
+            What::Started { .. } => self.booting_server = None,
             What::Fault(Fault::Crash { peer } | Fault::Kill { peer }) => {
                 *self.kills.slot(peer).get_or_insert_default() += 1;
                 self.background.retain(|(server, ..)| *server != peer);
@@ -81,16 +80,18 @@ impl Threads {
                 self.operations.begin(step, client);
             }
             What::Rendezvous { to } if self.background.iter().any(|it| it.1 == step.thread) => {
-                self.receivers.insert(step.thread, to);
+                self.last_receivers.insert(step.thread, to);
             }
             What::Alive { operation, since, holder } => {
                 let Some(party) = self.party(step) else { return };
-                let receiver = self.receivers.get(&step.thread).filter(|_| operation == SEND_OP);
-                let awaited = holder.map(|holder| (holder, "the holder of the lock"));
-                let awaited = awaited.or(receiver.map(|&receiver| (receiver, "the last receiver")));
+                let receiver =
+                    self.last_receivers.get(&step.thread).filter(|_| operation == SEND_OP);
+                let blocked_on = holder.map(|holder| (holder, "the holder of the lock"));
+                let blocked_on =
+                    blocked_on.or(receiver.map(|&receiver| (receiver, "the last receiver")));
                 let site = step.site.map(|site| site.to_string());
                 let live =
-                    LiveThread { party, operation: operation.to_owned(), since, site, awaited };
+                    LiveThread { party, operation: operation.to_owned(), since, site, blocked_on };
                 self.live.insert(step.thread, live);
             }
             _ => {}
@@ -104,7 +105,7 @@ impl Threads {
             }
             (_, Some(server)) => {
                 if let Some(site) = step.site
-                    && self.booting == Some(server)
+                    && self.booting_server == Some(server)
                 {
                     self.background.push((server, child, site.to_string()));
                 }
@@ -117,10 +118,10 @@ impl Threads {
     }
 
     fn server_origin(&self, server: u64, is_handler: bool) -> Origin {
-        Origin::Server { id: server as u16, kills: self.kills_of(server), is_handler }
+        Origin::Server { id: server as u16, kills: self.kill_count(server), is_handler }
     }
 
-    fn kills_of(&self, server: u64) -> u32 {
+    fn kill_count(&self, server: u64) -> u32 {
         self.kills.get(&server).copied().unwrap_or_default()
     }
 
@@ -137,7 +138,7 @@ impl Threads {
     /// Returns who makes a step, or `None` if its thread is left over from a killed server.
     pub(super) fn party(&self, step: &Step<'_>) -> Option<Party> {
         match self.origin(step.thread) {
-            Origin::Server { id, kills, .. } if kills < self.kills_of(id.into()) => None,
+            Origin::Server { id, kills, .. } if kills < self.kill_count(id.into()) => None,
             _ if step.server.is_some() => step.server.map(Party::Server),
             Origin::Client(thread) if self.has_operation(thread.into()) => {
                 Some(self.operations.pending.get(&thread.into())?.client.clone())
@@ -150,7 +151,7 @@ impl Threads {
     /// Returns the thread for whose operation this one works. Only calls since this time count.
     pub(super) fn owner_of(&self, thread: u64, since: u64) -> u64 {
         match (self.origin(thread), self.operations.handlers.get(&thread)) {
-            (_, Some(handling)) if handling.since >= since => handling.owner,
+            (_, Some(handling)) if handling.since >= since => handling.client_thread,
             (Origin::Client(client), _) => client.into(),
             _ => thread,
         }
@@ -185,14 +186,14 @@ impl Threads {
 
     /// Returns whether a thread of a pool waits for the lock under which another one waits for work.
     pub(super) fn is_idle_worker(&self, thread: u64) -> bool {
-        let Some((holder, _)) = self.live[&thread].awaited else { return false };
+        let Some((holder, _)) = self.live[&thread].blocked_on else { return false };
         let spawned_at = |id| self.background.iter().find(|it| it.1 == id).map(|it| &it.2);
         self.live.get(&holder).is_some_and(|it| it.operation == "Receiver::recv")
             && spawned_at(thread).is_some_and(|site| Some(site) == spawned_at(holder))
     }
 
-    /// Returns the lines at which constructors have started threads that have ended, and the servers.
-    pub(super) fn ended(&self) -> BTreeMap<&str, Vec<u64>> {
+    /// Returns the servers with an exited background thread, by the thread's spawn site.
+    pub(super) fn exited_by_spawn_site(&self) -> BTreeMap<&str, Vec<u64>> {
         let mut ended: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
         // Without the living threads, nothing is known about those that have ended.
         for (server, thread, site) in &self.background {

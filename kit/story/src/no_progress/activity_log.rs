@@ -6,7 +6,7 @@ use record::step::{Step, What};
 
 use super::rpc_stats::RpcStats;
 use super::threads::Threads;
-use super::{LONG_WAIT, MILLISECOND, message_stats, seconds};
+use super::{LONG_WAIT_NANOS, MILLISECOND, fmt_secs, message_stats};
 
 /// The maximum number of entries in a log, and of threads that have a log.
 const MAX_ENTRIES: usize = 40;
@@ -16,19 +16,18 @@ const MAX_LINES: usize = 12;
 const CONTEXT_LINES: usize = 3;
 
 /// Waits up to this many nanoseconds may be caused by the scheduler alone.
-const MAX_JITTER: u64 = 2 * MILLISECOND;
+const MAX_JITTER_NANOS: u64 = 2 * MILLISECOND;
 
 /// Steps that differ only in their numbers.
 #[derive(Debug, Default)]
 struct Entry {
     text: String,
-    /// The values of the first step.
-    values: String,
+    first_values: String,
     /// The source location of a write.
     site: String,
-    times: [u64; 2],
+    time_span: [u64; 2],
     count: u64,
-    waited: u64,
+    wait_nanos: u64,
 }
 
 #[derive(Debug, Default)]
@@ -41,38 +40,38 @@ impl ActivityLog {
     /// Merges a step into a matching entry at index `from` or later, or else appends an entry.
     fn add(&mut self, now: u64, from: usize, text: &str, values: &str) -> Option<&mut Entry> {
         let words = |text: &str| text.replace(|c: char| !c.is_alphabetic(), "");
-        let is_same = |it: &Entry| it.text == text && words(&it.values) == words(values);
+        let is_same = |it: &Entry| it.text == text && words(&it.first_values) == words(values);
         let known = (from..self.entries.len()).find(|&index| is_same(&self.entries[index]));
         let index = known.unwrap_or(self.entries.len());
         if known.is_none() && index < MAX_ENTRIES {
-            let new = Entry { text: text.into(), values: values.into(), ..Entry::default() };
-            self.entries.push(Entry { times: [now; 2], ..new });
+            let new = Entry { text: text.into(), first_values: values.into(), ..Entry::default() };
+            self.entries.push(Entry { time_span: [now; 2], ..new });
         }
         let entry = self.entries.get_mut(index)?;
-        entry.times[1] = now;
+        entry.time_span[1] = now;
         entry.count += 1;
         Some(entry)
     }
 
-    fn line(&self, entry: &Entry) -> String {
-        let [first, last] = entry.times.map(|t| millis(t - self.since));
+    fn format_entry(&self, entry: &Entry) -> String {
+        let [first, last] = entry.time_span.map(|t| format_millis(t - self.since));
         let (when, colon) = match entry.count {
             1 => (format!("+{first} ms"), ":"),
             count => (format!("+{first} … {last} ms, {count}×"), ", first"),
         };
         let mut line = format!("{when}: {}", entry.text);
-        if !entry.values.is_empty() {
-            line += &format!("{colon} {}", entry.values);
+        if !entry.first_values.is_empty() {
+            line += &format!("{colon} {}", entry.first_values);
         }
-        if entry.waited > 0 {
+        if entry.wait_nanos > 0 {
             let mean = if entry.count > 1 { " on average" } else { "" };
-            line += &format!(", for {} ms{mean}", millis(entry.waited / entry.count));
+            line += &format!(", for {} ms{mean}", format_millis(entry.wait_nanos / entry.count));
         }
         line
     }
 }
 
-fn millis(nanos: u64) -> String {
+fn format_millis(nanos: u64) -> String {
     format!("{:.1}", nanos as f64 / 1e6)
 }
 
@@ -81,24 +80,24 @@ fn millis(nanos: u64) -> String {
 pub(super) struct OperationProfiler {
     /// The thread of the operation.
     current: Option<(u64, ActivityLog)>,
-    /// When each thread has last begun to run.
-    resumed: BTreeMap<u64, u64>,
-    /// The line and the length of a wait that a timer has ended, until the thread acts.
-    woken: BTreeMap<u64, (u64, String, u64)>,
+    /// When each thread last resumed.
+    resumed_at: BTreeMap<u64, u64>,
+    /// The end, call site and length of each thread's expired wait, until the thread acts.
+    expired_waits: BTreeMap<u64, (u64, String, u64)>,
     /// The handler that has saved its server's state, and the line of the persister's own lock.
-    saving: Option<(u64, Option<u32>)>,
+    saving_handler: Option<(u64, Option<u32>)>,
     /// By duration in milliseconds: the operations' total time, and the log of the latest one.
-    finished: BTreeMap<u64, (u64, Vec<String>)>,
+    by_duration: BTreeMap<u64, (u64, Vec<String>)>,
     last_millis: u64,
 }
 
 impl OperationProfiler {
-    /// Records a step. Must be called before `threads` and `links` see it.
-    pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads, links: &RpcStats) {
+    /// Records a step. Must be called before `threads` and `rpc_stats` see it.
+    pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads, rpc_stats: &RpcStats) {
         let Step { t, thread, .. } = *step;
-        let waited = t - self.resumed.get(&thread).unwrap_or(&t);
+        let wait_nanos = t - self.resumed_at.get(&thread).unwrap_or(&t);
         match step.what {
-            What::Resume { .. } => _ = self.resumed.insert(thread, t),
+            What::Resume { .. } => _ = self.resumed_at.insert(thread, t),
             What::Operation { .. } | What::Enter { .. } if self.current.is_none() => {
                 self.current = Some((thread, ActivityLog { since: t, entries: Vec::new() }));
             }
@@ -110,30 +109,32 @@ impl OperationProfiler {
         let who = step.server.map_or("the client".to_owned(), |id| format!("its handler on S{id}"));
         if let What::Call { .. } | What::Spawn { .. } | What::Rendezvous { .. } | What::Wrote =
             step.what
-            && let Some((at, site, waited)) = self.woken.remove(&thread)
+            && let Some((at, site, wait_nanos)) = self.expired_waits.remove(&thread)
             && at + MILLISECOND > t
             && let text = format!("a server acts after a timed wait at {site}")
             && let Some(entry) = log.add(t, 0, &text, "")
         {
-            entry.waited += waited;
+            entry.wait_nanos += wait_nanos;
         }
-        let call = links.call_of(thread);
+        let call = rpc_stats.call_of(thread);
         match (step.what, step.site) {
             (What::Resume { after }, Some(site))
-                if is_own && call.is_none() && waited > MAX_JITTER =>
+                if is_own && call.is_none() && wait_nanos > MAX_JITTER_NANOS =>
             {
                 let text = format!("{who} waited in {after} at {site}");
-                log.add(t, 0, &text, "").into_iter().for_each(|entry| entry.waited += waited);
+                log.add(t, 0, &text, "")
+                    .into_iter()
+                    .for_each(|entry| entry.wait_nanos += wait_nanos);
             }
             (What::Timer, Some(site)) if !is_own && step.server.is_some() => {
-                self.woken.insert(thread, (t, site.to_string(), waited));
+                self.expired_waits.insert(thread, (t, site.to_string(), wait_nanos));
             }
             (What::Save { .. }, site) if is_own => {
-                self.saving = Some((thread, site.map(|it| it.line)));
+                self.saving_handler = Some((thread, site.map(|it| it.line)));
             }
             (What::Wrote, Some(site))
                 if self
-                    .saving
+                    .saving_handler
                     .take_if(|it| it.0 == thread && it.1 != Some(site.line))
                     .is_some() =>
             {
@@ -158,10 +159,10 @@ impl OperationProfiler {
         let Some(operation) = threads.operations.pending.get(&step.thread) else { return };
         let taken = step.t - log.since;
         self.last_millis = taken / MILLISECOND;
-        let (total, lines) = self.finished.entry(self.last_millis).or_default();
+        let (total, lines) = self.by_duration.entry(self.last_millis).or_default();
         *total += taken;
-        *lines = vec![format!("{}, takes {} ms:", operation.name(), millis(taken))];
-        lines.extend(log.entries.iter().take(MAX_LINES).map(|entry| log.line(entry)));
+        *lines = vec![format!("{}, takes {} ms:", operation.name(), format_millis(taken))];
+        lines.extend(log.entries.iter().take(MAX_LINES).map(|entry| log.format_entry(entry)));
         lines.extend((log.entries.len() > MAX_LINES).then(|| "and further steps".to_owned()));
     }
 
@@ -172,15 +173,15 @@ impl OperationProfiler {
         } else {
             ("a typical", self.typical_millis()?)
         };
-        let (_, mut lines) = self.finished.remove(&millis)?;
+        let (_, mut lines) = self.by_duration.remove(&millis)?;
         lines[0] = format!("{which} operation, {}", lines[0]);
         Some(lines)
     }
 
     /// Returns the time-weighted median. The plain median would hide a few slow operations.
     fn typical_millis(&self) -> Option<u64> {
-        let mut left = self.finished.values().map(|(total, _)| total).sum::<u64>() / 2;
-        for (&millis, (total, _)) in &self.finished {
+        let mut left = self.by_duration.values().map(|(total, _)| total).sum::<u64>() / 2;
+        for (&millis, (total, _)) in &self.by_duration {
             let Some(rest) = left.checked_sub(*total) else { return Some(millis) };
             left = rest;
         }
@@ -191,7 +192,7 @@ impl OperationProfiler {
 /// For each thread that serves an operation: the writes on its server, from its own first one on.
 #[derive(Debug, Default)]
 pub(super) struct WriteLogs {
-    /// With the server, and the number of entries up to the thread's last new write.
+    /// Each log's server, and its entry count up to the thread's last new write.
     logs: BTreeMap<u64, (u64, usize, ActivityLog)>,
 }
 
@@ -232,8 +233,8 @@ impl WriteLogs {
         for (index, entry) in log.entries.iter().enumerate() {
             let next = log.entries.get(index + 1).filter(|next| next.text == entry.text);
             let is_near = index == 0 || index + 1 == *own || entry.site.starts_with(file);
-            if !entry.values.is_empty() || is_near && next.is_none() {
-                sides[usize::from(index >= *own)].push(log.line(entry));
+            if !entry.first_values.is_empty() || is_near && next.is_none() {
+                sides[usize::from(index >= *own)].push(log.format_entry(entry));
             }
         }
         let [mut before, mut after] = sides;
@@ -244,7 +245,7 @@ impl WriteLogs {
             after.splice(1..=after.len() - CONTEXT_LINES, ["..".to_owned()]);
         }
         let heading =
-            format!("S{server} since that thread's first write, at {}:", seconds(log.since));
-        (log.since + LONG_WAIT <= end).then(|| [vec![heading], before, after].concat())
+            format!("S{server} since that thread's first write, at {}:", fmt_secs(log.since));
+        (log.since + LONG_WAIT_NANOS <= end).then(|| [vec![heading], before, after].concat())
     }
 }

@@ -25,9 +25,8 @@ pub(super) struct LinkKey {
     method: String,
 }
 
-/// A call that has not returned.
 #[derive(Debug)]
-pub(super) struct Call {
+pub(super) struct PendingCall {
     pub(super) key: LinkKey,
     pub(super) since: u64,
     pub(super) site: String,
@@ -41,7 +40,7 @@ pub(super) struct Call {
 #[derive(Debug, Default)]
 struct LinkStats {
     site: String,
-    first: Option<u64>,
+    first_call_at: Option<u64>,
     last: u64,
     requests: MessageStats,
     replies: Vec<(String, MessageStats)>,
@@ -53,38 +52,35 @@ pub(super) struct RpcStats {
     period: u64,
     counts: BTreeMap<LinkKey, LinkStats>,
     /// The call that each thread is in.
-    ongoing: IdMap<Call>,
+    ongoing: IdMap<PendingCall>,
     /// The latest call on each link that has returned, with its reply.
-    latest: BTreeMap<LinkKey, (Call, Option<String>)>,
+    latest: BTreeMap<LinkKey, (PendingCall, Option<String>)>,
     /// The thread of each ongoing message. Another thread may hand it to the network.
-    callers: IdMap<u64>,
+    thread_by_message: IdMap<u64>,
     /// The server of the latest request, and whether it has a route.
-    sent: (Option<u64>, bool),
-    /// The server of each client end.
-    endpoints: IdMap<u64>,
-    /// The server behind each number of the network.
-    listeners: IdMap<u64>,
+    last_destination: (Option<u64>, bool),
+    server_by_endpoint: IdMap<u64>,
+    server_by_net_id: IdMap<u64>,
 }
 
 impl RpcStats {
-    /// Begins a new counting period.
-    pub(super) fn clear(&mut self) {
+    pub(super) fn start_period(&mut self) {
         self.period += 1;
         self.counts.clear();
     }
 
     pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads) {
         match step.what {
-            What::Route { end, to } => self.endpoints.insert(end, to),
+            What::Route { end, to } => self.server_by_endpoint.insert(end, to),
             What::Listen { to: Some(to) } => {
                 if let Some(server) = step.server {
-                    self.listeners.insert(to, server);
+                    self.server_by_net_id.insert(to, server);
                 }
             }
             What::Call { message, method, arguments } => {
                 let Some(from) = threads.party(step) else { return };
                 let (method, arguments) = record::variant::named(method, arguments);
-                let call = Call {
+                let call = PendingCall {
                     key: LinkKey { from, to: None, method: method.into_owned() },
                     since: step.t,
                     site: step.site.map(|site| site.to_string()).unwrap_or_default(),
@@ -94,20 +90,21 @@ impl RpcStats {
                     has_route: true,
                 };
                 self.ongoing.insert(step.thread, call);
-                self.callers.insert(message, step.thread);
+                self.thread_by_message.insert(message, step.thread);
             }
             What::Send { end, to, .. } => {
-                let meant = to.or_else(|| self.endpoints.get(&end?).copied());
-                self.sent = (meant.map(|id| *self.listeners.get(&id).unwrap_or(&id)), to.is_some());
+                let meant = to.or_else(|| self.server_by_endpoint.get(&end?).copied());
+                self.last_destination =
+                    (meant.map(|id| *self.server_by_net_id.get(&id).unwrap_or(&id)), to.is_some());
             }
             What::Request { message: Some(message), .. } => {
-                if let Some(&caller) = self.callers.get(&message) {
-                    self.count_request(caller, self.sent.0, self.sent.1);
+                if let Some(&caller) = self.thread_by_message.get(&message) {
+                    self.count_request(caller, self.last_destination.0, self.last_destination.1);
                 }
             }
             What::Hit { to } => self.count_request(step.thread, to, true),
             What::Return { message, reply } => {
-                self.callers.remove(&message);
+                self.thread_by_message.remove(&message);
                 self.count_request(step.thread, None, true);
                 self.count_reply(step.thread, reply);
             }
@@ -143,19 +140,18 @@ impl RpcStats {
         self.counts.values().map(|counts| counts.last).max().unwrap_or_default()
     }
 
-    /// Returns the call that a thread is in.
-    pub(super) fn call_of(&self, thread: u64) -> Option<&Call> {
+    pub(super) fn call_of(&self, thread: u64) -> Option<&PendingCall> {
         self.ongoing.get(&thread)
     }
 
     /// Returns the thread that has made a message, and its call.
-    pub(super) fn caller_of(&self, message: u64) -> Option<(u64, &Call)> {
-        let thread = *self.callers.get(&message)?;
+    pub(super) fn caller_of(&self, message: u64) -> Option<(u64, &PendingCall)> {
+        let thread = *self.thread_by_message.get(&message)?;
         Some((thread, self.call_of(thread)?))
     }
 
     /// If a thread is blocked in a call, returns the start time and a description.
-    pub(super) fn wait_of(&self, thread: u64) -> Option<(u64, String)> {
+    pub(super) fn describe_wait(&self, thread: u64) -> Option<(u64, String)> {
         let call = self.ongoing.get(&thread)?;
         let kind = if call.has_route { "a call" } else { "a lost call" };
         Some((call.since, format!("in {kind} of {}", call.name())))
@@ -177,7 +173,7 @@ impl RpcStats {
             if counts.last >= cutoff && (!is_blocked || is_from_client) {
                 let mut endpoints = key.from.server().into_iter().chain(key.to);
                 let is_unrelated = !is_from_client && !endpoints.any(|id| behind.contains(&id));
-                let kind = counts.usual_reply().map(|(kind, _)| kind);
+                let kind = counts.most_common_reply().map(|(kind, _)| kind);
                 let label = (&key.method, key.from.server().is_some(), kind);
                 groups.entry(label).or_default().push((
                     is_unrelated,
@@ -201,7 +197,7 @@ impl RpcStats {
         let mut to_followers = Vec::new();
         for group in groups {
             let (.., key) = group[0];
-            let mut link = self.counts[key].link(key);
+            let mut link = self.counts[key].to_link(key);
             link.similar = group[1..].iter().map(|(.., it)| (it.from.to_string(), it.to)).collect();
             if listed.insert((key.name(), key.from.server().is_some())) {
                 links.push(link);
@@ -216,7 +212,7 @@ impl RpcStats {
 
     /// Returns the last call of each method that none of these links has, the latest first. Before
     /// them come the calls that `client` no longer makes, even if it calls the method elsewhere.
-    pub(super) fn stopped(
+    pub(super) fn stopped_links(
         &self,
         active: &[Link],
         client: Option<&Party>,
@@ -225,7 +221,7 @@ impl RpcStats {
         let mut calls = Vec::from_iter(self.ongoing.iter().map(|(_, call)| (call, None)));
         calls.extend(self.latest.values().map(|(call, reply)| (call, Some(reply))));
         calls.sort_by_key(|(call, _)| (Some(&call.key.from) != client, Reverse(call.since)));
-        // A method that has only blocked calls says nothing. But a blocked call can be the last.
+        // Skip methods whose calls are all blocked. Otherwise a blocked call may be the last.
         let mut unblocked = BTreeSet::new();
         for (call, _) in &calls {
             if call.has_route || !call.key.is_blocked(faults) {
@@ -249,7 +245,7 @@ impl RpcStats {
                 if let Some(reply) = result {
                     counts.add_reply(reply.as_deref());
                 }
-                links.push(counts.link(&call.key));
+                links.push(counts.to_link(&call.key));
             }
         }
         links
@@ -266,7 +262,7 @@ impl LinkKey {
     }
 }
 
-impl Call {
+impl PendingCall {
     /// Returns the method and the call site.
     pub(super) fn name(&self) -> String {
         let at = if self.site.is_empty() { "" } else { " at " };
@@ -275,9 +271,9 @@ impl Call {
 }
 
 impl LinkStats {
-    fn add_request(&mut self, call: &Call) {
+    fn add_request(&mut self, call: &PendingCall) {
         self.site.clone_from(&call.site);
-        self.first.get_or_insert(call.since);
+        self.first_call_at.get_or_insert(call.since);
         self.last = call.since;
         self.requests.add(&call.arguments);
     }
@@ -303,26 +299,26 @@ impl LinkStats {
         self.replies.len() - 1
     }
 
-    fn usual_reply(&self) -> Option<&(String, MessageStats)> {
+    fn most_common_reply(&self) -> Option<&(String, MessageStats)> {
         self.replies.iter().max_by_key(|(_, stats)| stats.count)
     }
 
     fn is_wrong_leader(&self) -> bool {
-        self.usual_reply().is_some_and(|(_, stats)| is_wrong_leader(&stats.latest))
+        self.most_common_reply().is_some_and(|(_, stats)| is_wrong_leader(&stats.latest))
     }
 
-    fn link(&self, key: &LinkKey) -> Link {
+    fn to_link(&self, key: &LinkKey) -> Link {
         let mut link = Link::default();
         link.from = key.from.to_string();
         link.to = key.to;
         link.method = key.name().to_owned();
         link.site.clone_from(&self.site);
         link.last = self.last;
-        link.requests = self.requests.messages();
-        let span = self.last.saturating_sub(self.first.unwrap_or(self.last));
+        link.requests = self.requests.summarize();
+        let span = self.last.saturating_sub(self.first_call_at.unwrap_or(self.last));
         link.interval = span / (self.requests.count.max(2) - 1);
-        link.equal = self.requests.equal;
-        link.replies = self.replies.iter().map(|(_, stats)| stats.messages()).collect();
+        link.equal = self.requests.identical_streak;
+        link.replies = self.replies.iter().map(|(_, stats)| stats.summarize()).collect();
         link.replies.sort_unstable_by_key(|replies| Reverse(replies.count));
         link.failed = self.failed;
         link

@@ -4,20 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use record::step::{Fault, Parties};
 
-use super::{seconds, server_list};
+use super::{fmt_secs, server_list};
 
 #[derive(Debug, Default)]
 pub(super) struct Faults {
     down: BTreeSet<u64>,
     cut_off: BTreeSet<u64>,
     /// When each server was last cut off or partitioned, since its start.
-    separated: BTreeMap<u64, u64>,
-    /// The side of each server that is in a partition.
-    sides: BTreeMap<u64, Parties>,
+    disconnected_at: BTreeMap<u64, u64>,
+    partition_sides: BTreeMap<u64, Parties>,
     /// The description and expiry time of each other active fault.
-    others: Vec<(String, u64)>,
-    /// The time of the latest change, and what it was.
-    latest: Option<(u64, String)>,
+    other_faults: Vec<(String, u64)>,
+    last_change: Option<(u64, String)>,
 }
 
 impl Faults {
@@ -27,32 +25,37 @@ impl Faults {
             Fault::Crash { peer } if self.down.insert(peer) => format!("S{peer} crashes"),
             Fault::Kill { peer } if self.down.insert(peer) => format!("S{peer} is shut down"),
             Fault::Expires { at } => {
-                if let Some((_, end)) = self.others.last_mut() {
+                if let Some((_, end)) = self.other_faults.last_mut() {
                     *end = at;
                 }
                 return false;
             }
             Fault::Boot { peer } if self.down.remove(&peer) => {
-                self.separated.remove(&peer);
+                self.disconnected_at.remove(&peer);
                 format!("S{peer} restarts")
             }
             Fault::NewService if !self.down.is_empty() => {
-                *self = Faults { others: std::mem::take(&mut self.others), ..Faults::default() };
+                *self = Faults {
+                    other_faults: std::mem::take(&mut self.other_faults),
+                    ..Faults::default()
+                };
                 "a new service starts".to_owned()
             }
             Fault::Disconnect { peer } if self.cut_off.insert(peer) => {
-                self.sides.remove(&peer);
-                self.separated.insert(peer, now);
+                self.partition_sides.remove(&peer);
+                self.disconnected_at.insert(peer, now);
                 format!("S{peer} is cut off")
             }
-            Fault::Connect { peer } if self.connect(peer) => match self.separated.get(&peer) {
-                Some(&at) => {
-                    format!("S{peer} is connected again, after a cut at {}", seconds(at))
+            Fault::Connect { peer } if self.connect(peer) => {
+                match self.disconnected_at.get(&peer) {
+                    Some(&at) => {
+                        format!("S{peer} is connected again, after a cut at {}", fmt_secs(at))
+                    }
+                    None => format!("S{peer} is connected after its restart"),
                 }
-                None => format!("S{peer} is connected after its restart"),
-            },
+            }
             Fault::Partition { servers, sides } => {
-                self.separated.extend(servers.servers().map(|peer| (peer, now)));
+                self.disconnected_at.extend(servers.servers().map(|peer| (peer, now)));
                 self.partition(servers, sides > 1)
             }
             Fault::Stall { .. } => "a thread stalls".to_owned(),
@@ -61,12 +64,12 @@ impl Faults {
                 None => return false,
             },
         };
-        self.latest = Some((now, change));
+        self.last_change = Some((now, change));
         true
     }
 
     fn connect(&mut self, peer: u64) -> bool {
-        let had_side = self.sides.remove(&peer).is_some();
+        let had_side = self.partition_sides.remove(&peer).is_some();
         self.cut_off.remove(&peer) || had_side
     }
 
@@ -74,7 +77,7 @@ impl Faults {
         for peer in side.servers() {
             self.connect(peer);
             if is_split {
-                self.sides.insert(peer, side);
+                self.partition_sides.insert(peer, side);
             }
         }
         if is_split { "a partition begins" } else { "a partition heals" }.to_owned()
@@ -91,17 +94,18 @@ impl Faults {
             Fault::Deaf { peer, on } => (format!("deafness of S{peer}"), on),
             _ => return None,
         };
-        let equal = (0..self.others.len()).filter(|&index| self.others[index].0 == name);
-        let known = equal.min_by_key(|&index| self.others[index].1);
+        let equal =
+            (0..self.other_faults.len()).filter(|&index| self.other_faults[index].0 == name);
+        let known = equal.min_by_key(|&index| self.other_faults[index].1);
         if !on {
-            self.others.remove(known?);
+            self.other_faults.remove(known?);
             return Some(name + " is over");
         }
         // Identical randomized faults may overlap, but a network setting is on only once.
         if known.is_some() && !matches!(fault, Fault::Begin { .. }) {
             return None;
         }
-        self.others.push((name.clone(), u64::MAX));
+        self.other_faults.push((name.clone(), u64::MAX));
         Some(name + " begins")
     }
 
@@ -112,13 +116,15 @@ impl Faults {
     /// Returns whether a fault prevents calls to the server `to`. `from` is `None` for a client.
     pub(super) fn blocks(&self, from: Option<u64>, to: u64) -> bool {
         let is_away = |id| self.is_down(id) || self.cut_off.contains(&id);
-        let sides = from.and_then(|from| self.sides.get(&from)).zip(self.sides.get(&to));
+        let sides = from
+            .and_then(|from| self.partition_sides.get(&from))
+            .zip(self.partition_sides.get(&to));
         is_away(to) || from.is_some_and(is_away) || sides.is_some_and(|(one, other)| one != other)
     }
 
     /// Never says that there are no faults: a test may have its own, or lose single messages.
     pub(super) fn describe(&self, now: u64) -> Option<String> {
-        let (at, change) = self.latest.as_ref()?;
+        let (at, change) = self.last_change.as_ref()?;
         let mut active = Vec::new();
         for (ids, state) in [(&self.down, "down"), (&(&self.cut_off - &self.down), "cut off")] {
             if !ids.is_empty() {
@@ -126,16 +132,16 @@ impl Faults {
             }
         }
         let mut sides: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
-        for (&id, side) in &self.sides {
+        for (&id, side) in &self.partition_sides {
             sides.entry(side.0).or_default().push(id);
         }
         if sides.len() > 1 {
             let sides = Vec::from_iter(sides.into_values().map(server_list));
             active.push(format!("partition {}", sides.join(" | ")));
         }
-        let lasting = self.others.iter().filter(|(_, end)| *end > now);
+        let lasting = self.other_faults.iter().filter(|(_, end)| *end > now);
         active.extend(lasting.map(|(name, _)| name.clone()));
-        let mut text = format!("at {}, {change}", seconds(*at));
+        let mut text = format!("at {}, {change}", fmt_secs(*at));
         if !active.is_empty() {
             text += &format!("; faults now: {}", active.join(", "));
         }

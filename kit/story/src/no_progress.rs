@@ -22,26 +22,26 @@ use record::{FailureKind, Finding};
 use crate::heuristics;
 use crate::steps::{MILLISECOND, Party, group};
 
-pub(crate) use render::{bullets, groups, lines};
+pub(crate) use render::{bullets, describe_groups, lines};
 
 /// The threshold for a long wait. Also the minimum period to summarize, unless the run is shorter.
-const LONG_WAIT: u64 = 1_000_000_000;
+const LONG_WAIT_NANOS: u64 = 1_000_000_000;
 
 /// Collects statistics about the period without progress at the end of a run.
 #[derive(Debug, Default)]
 pub struct Progress {
     finding: Finding,
-    since: u64,
+    period_start: u64,
     end: u64,
     failed_thread: Option<u64>,
-    names: Vec<(u64, String)>,
+    server_names: Vec<(u64, String)>,
     faults: faults::Faults,
     threads: threads::Threads,
-    links: rpc_stats::RpcStats,
+    rpc_stats: rpc_stats::RpcStats,
     states: states::States,
     changes: changes::ChangeTracker,
     profiler: activity_log::OperationProfiler,
-    writes: activity_log::WriteLogs,
+    write_logs: activity_log::WriteLogs,
 }
 
 impl Progress {
@@ -79,14 +79,14 @@ impl Progress {
             return;
         }
         if self.is_about_speed() {
-            self.profiler.record(step, &self.threads, &self.links);
+            self.profiler.record(step, &self.threads, &self.rpc_stats);
         }
         let mut changes = String::new();
         match step.what {
             What::Failure => self.failed_thread = Some(step.thread),
             What::Name { peer, name } => {
-                self.names.retain(|(id, _)| *id != peer);
-                self.names.push((peer, name.to_owned()));
+                self.server_names.retain(|(id, _)| *id != peer);
+                self.server_names.push((peer, name.to_owned()));
             }
             What::State { peer, text, is_mixed } => {
                 let step = Step { site: step.site.filter(|_| !is_mixed), ..*step };
@@ -101,7 +101,7 @@ impl Progress {
             What::Fault(fault) => {
                 if let Fault::Boot { peer } = fault {
                     self.states.retain(|id| id != peer);
-                    self.changes.boots.insert(peer, step.t);
+                    self.changes.boot_times.insert(peer, step.t);
                 }
                 if fault == Fault::NewService {
                     self.states.retain(|id| !self.faults.is_down(id));
@@ -113,41 +113,41 @@ impl Progress {
             }
             What::Save { state, snapshot } if self.finding.kind == FailureKind::TooCostly => {
                 if let Some(Party::Server(id)) = self.threads.party(step) {
-                    self.states.save(id, state, snapshot);
+                    self.states.record_save(id, state, snapshot);
                 }
             }
-            // A cost comes from the operations that have returned, too.
+            // Completed operations also count towards a cost limit, so keep the period.
             _ if self.finding.kind == FailureKind::TooCostly => {}
             _ if self.threads.operations.is_progress(step) => self.restart_period(step.t),
             _ => {}
         }
-        self.writes.record(step, &self.threads, &changes);
-        self.threads.record(step, &self.links);
-        self.links.record(step, &self.threads);
+        self.write_logs.record(step, &self.threads, &changes);
+        self.threads.record(step, &self.rpc_stats);
+        self.rpc_stats.record(step, &self.threads);
     }
 
     fn restart_period(&mut self, now: u64) {
-        if now.saturating_add(LONG_WAIT) <= self.end {
-            self.since = now;
-            self.links.clear();
+        if now.saturating_add(LONG_WAIT_NANOS) <= self.end {
+            self.period_start = now;
+            self.rpc_stats.start_period();
         }
     }
 
     /// Returns whether the operation that the report follows has been pending for a long time.
     pub(crate) fn has_stuck_client(&self) -> bool {
-        self.threads.first_pending().is_some_and(|(_, it)| it.since + LONG_WAIT <= self.end)
+        self.threads.first_pending().is_some_and(|(_, it)| it.since + LONG_WAIT_NANOS <= self.end)
     }
 
     /// Returns a summary of the period without progress. It has no steps.
     pub(crate) fn into_summary(mut self) -> Story {
         let mut period = Stretch::default();
-        period.since = self.since;
+        period.since = self.period_start;
         period.situation.extend(self.faults.describe(self.end));
         if let Some(thread) = self.failed_thread {
             period.chain = self.threads.operations.describe_returned(thread);
         }
         if period.chain.is_empty() {
-            self.describe_end(&mut period);
+            self.describe_final_state(&mut period);
         } else {
             period.has_returned = true;
         }
@@ -158,13 +158,13 @@ impl Progress {
         }
         let mut story = Story::default();
         story.end = self.end;
-        story.names = self.names;
+        story.names = self.server_names;
         story.stretch = Some(period);
         story
     }
 
-    /// Adds who waits, what repeats, and the states.
-    fn describe_end(&mut self, period: &mut Stretch) {
+    /// Adds the blocked threads, the recurring RPCs and the server states.
+    fn describe_final_state(&mut self, period: &mut Stretch) {
         let first = self.threads.first_pending();
         let awaited = first.and_then(|(_, operation)| operation.peer);
         period.behind.clone_from(&self.finding.servers);
@@ -172,43 +172,44 @@ impl Progress {
             period.behind.extend(awaited);
         }
         let has_clients = self.threads.operations.has_clients;
-        let cutoff = self.end.saturating_sub(LONG_WAIT.max((self.end - self.since) / 4));
+        let cutoff =
+            self.end.saturating_sub(LONG_WAIT_NANOS.max((self.end - self.period_start) / 4));
         let mut waits = wait_chains::WaitReporter {
             threads: &self.threads,
-            links: &self.links,
+            rpc_stats: &self.rpc_stats,
             end: self.end,
             reported: vec![],
         };
         if let Some((thread, operation)) = first {
-            period.chain = waits.chain(thread, operation);
+            period.chain = waits.describe_chain(thread, operation);
         }
         if self.finding.kind != FailureKind::Deadlock {
             let last = waits.reported.last().and_then(|id| Some((*id, self.threads.live.get(id)?)));
             if let Some((thread, live)) = last
                 && let Some((file, _)) = live.site.as_ref().and_then(|it| it.rsplit_once(':'))
             {
-                period.history.extend(self.writes.describe(thread, file, self.end));
+                period.history.extend(self.write_logs.describe(thread, file, self.end));
             }
             let suspects = if has_clients { &[] } else { &period.behind[..] };
-            period.threads = waits.others(suspects, &self.states, cutoff);
+            period.threads = waits.other_waits(suspects, &self.states, cutoff);
         }
 
         let client = first.map(|(_, operation)| &operation.client);
-        period.links = self.links.active_since(cutoff, client, &period.behind, &self.faults);
-        period.stopped = self.links.stopped(&period.links, client, &self.faults);
-        // The message of a deadlock has its threads, and their locks hide the states.
+        period.links = self.rpc_stats.active_since(cutoff, client, &period.behind, &self.faults);
+        period.stopped = self.rpc_stats.stopped_links(&period.links, client, &self.faults);
+        // A deadlock's message already lists the threads, whose locks make the states unreadable.
         if self.finding.kind == FailureKind::Deadlock {
             return;
         }
         let shard = first.and_then(|(_, operation)| operation.shard);
         // A group that is down may have taken a shard with it.
-        let is_in_groups =
-            has_clients && self.names.iter().any(|it| group(&it.1) != group(&self.names[0].1));
+        let is_in_groups = has_clients
+            && self.server_names.iter().any(|it| group(&it.1) != group(&self.server_names[0].1));
         if has_clients && self.finding.kind != FailureKind::TooCostly {
-            period.history.extend(self.changes.describe(&self.names).map(|it| vec![it]));
+            period.history.extend(self.changes.describe(&self.server_names).map(|it| vec![it]));
             period.history.extend(shard.and_then(|shard| self.describe_shard(shard)));
         }
-        // The jobs of one test have a server each, and nothing to do with each other.
+        // Each job of a test has its own server, and is independent of the others.
         let is_shown = |id| is_in_groups || !self.faults.is_down(id);
         self.states.retain(|id| is_shown(id) && awaited.is_none_or(|it| it == id));
         period.fields = self.states.fields(shard);
@@ -225,7 +226,7 @@ impl Progress {
         }
         self.states.retain(|id| !self.faults.is_down(id));
         if has_clients && self.finding.kind == FailureKind::TooCostly && !self.is_about_speed() {
-            period.situation.extend(self.states.describe_longest());
+            period.situation.extend(self.states.describe_longest_field());
         }
         period.situation.extend(self.states.describe_stale(self.end));
         period.situation.extend(self.changes.regressions.values().cloned());
@@ -235,9 +236,9 @@ impl Progress {
     fn describe_shard(&self, shard: u64) -> Option<Vec<String>> {
         let threads =
             self.threads.live.keys().filter(|&&it| !self.threads.operations.is_in_operation(it));
-        let ongoing = Vec::from_iter(threads.filter_map(|&thread| self.links.call_of(thread)));
+        let ongoing = Vec::from_iter(threads.filter_map(|&thread| self.rpc_stats.call_of(thread)));
         let mut lines = self.threads.operations.transfer_lines(shard, &ongoing, self.end);
-        lines.extend(self.changes.describe_shard(&self.names, shard, &self.states));
+        lines.extend(self.changes.describe_shard(&self.server_names, shard, &self.states));
         let heading = format!("calls and changes that seem to concern shard {shard}:");
         (!lines.is_empty()).then(|| [vec![heading], lines].concat())
     }
@@ -274,6 +275,6 @@ fn run_length_encode(value: &str) -> String {
     format!("[{}]", runs.join(", "))
 }
 
-fn seconds(nanos: u64) -> String {
+fn fmt_secs(nanos: u64) -> String {
     format!("{:.2} s", nanos as f64 / 1e9)
 }

@@ -5,7 +5,7 @@ use record::progress::{Field, Link, Stretch};
 use record::story::Story;
 
 use super::rpc_stats::MIN_LOOP_CALLS;
-use super::{LONG_WAIT, seconds, server_list};
+use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::layout::wrap_after;
 use crate::render::{Length, WIDTH};
 use crate::steps::group;
@@ -37,7 +37,7 @@ pub(crate) fn lines(story: &Story, period: &Stretch, length: Length) -> Vec<Stri
     for sentence in period.threads.iter().take(max_lines(THREAD_LINES)) {
         lines.extend(paragraph("", sentence));
     }
-    let groups = groups(&story.names);
+    let groups = describe_groups(&story.names);
     for sentence in period.situation.iter().chain(&groups) {
         lines.extend(paragraph("", sentence));
     }
@@ -62,7 +62,6 @@ pub(crate) fn bullets(list: &[String]) -> Vec<String> {
     lines
 }
 
-/// Wraps a text after a head.
 fn paragraph(head: &str, text: &str) -> Vec<String> {
     let head = escaped(head);
     let margin = head.chars().count().clamp(2, WIDTH / 2);
@@ -86,16 +85,17 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     lines
 }
 
-/// Says which servers form which group.
-pub(crate) fn groups(names: &[(u64, String)]) -> Option<String> {
+pub(crate) fn describe_groups(names: &[(u64, String)]) -> Option<String> {
     let mut grouped = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
     grouped.sort_unstable();
-    let groups = Vec::from_iter(by_value(grouped).iter().map(|(who, it)| format!("{who} {it}")));
+    let groups =
+        Vec::from_iter(servers_by_value(grouped).iter().map(|(who, it)| format!("{who} {it}")));
     (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
 }
 
-/// Returns each distinct value with its servers.
-fn by_value<'a>(values: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<(String, &'a str)> {
+fn servers_by_value<'a>(
+    values: impl IntoIterator<Item = (u64, &'a str)>,
+) -> Vec<(String, &'a str)> {
     let mut groups: Vec<(Vec<u64>, &str)> = Vec::new();
     for (id, value) in values {
         match groups.iter_mut().find(|(_, known)| *known == value) {
@@ -107,7 +107,7 @@ fn by_value<'a>(values: impl IntoIterator<Item = (u64, &'a str)>) -> Vec<(String
 }
 
 fn heading(period: &Stretch, end: u64) -> String {
-    let (length, since) = (seconds(end.saturating_sub(period.since)), seconds(period.since));
+    let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
     match (&period.links[..], &period.stopped[..], &period.inside) {
         ([], [], None) => "no calls between connected parties".to_owned(),
         ([], _, None) => "the calls between connected parties have stopped:".to_owned(),
@@ -117,7 +117,7 @@ fn heading(period: &Stretch, end: u64) -> String {
 }
 
 fn link_name(link: &Link) -> String {
-    format!("{}× {} {}", link.requests.count, route(&link.from, link.to), link.method)
+    format!("{}× {} {}", link.requests.count, format_route(&link.from, link.to), link.method)
 }
 
 /// Returns whether this is the first link with the most calls. A report always names it.
@@ -135,9 +135,9 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
         let is_new = !earlier
             .iter()
             .any(|known: &&Link| known.method == link.method && known.site == link.site);
-        // The history needs the room of a caller's further links, which mostly lead to followers.
+        // To leave room for the history, only name a caller's other links: mostly to followers.
         let is_further = earlier.iter().any(|it| it.site == link.site && it.from == link.from);
-        // In a sharded service, the states stand for the controller's answers.
+        // In a sharded service, the states already show the controller's replies.
         let is_in_states = max_lines < usize::MAX
             && period.history.len() > 1
             && heuristics::asks_for_config(&link.method)
@@ -146,7 +146,7 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
         if is_named && is_redundant {
             blocks.push((link_name(link), Vec::new()));
         } else if is_named || is_new || is_busiest(period, link) {
-            blocks.push(block(link_name(link), &remarks(link, end), link));
+            blocks.push(link_block(link_name(link), &link_remarks(link, end), link));
         }
         earlier.push(link);
     }
@@ -154,38 +154,42 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
     let min = if period.chain.is_empty() { 1 } else { 2 };
     let detailed = if max_lines == usize::MAX { max_lines } else { blocks.len().max(min) };
     for link in period.stopped.iter().take(max_lines / 2) {
-        let route = route(&link.from, link.to);
+        let route = format_route(&link.from, link.to);
         let result = if link.replies.is_empty() { ", no reply" } else { "" };
-        let name = format!("last {} at {} ({route}{result})", link.method, seconds(link.last));
-        blocks.push(if blocks.len() < detailed { block(name, "", link) } else { (name, vec![]) });
+        let name = format!("last {} at {} ({route}{result})", link.method, fmt_secs(link.last));
+        blocks.push(if blocks.len() < detailed {
+            link_block(name, "", link)
+        } else {
+            (name, vec![])
+        });
     }
-    // However long the client's link is, the loop of the servers follows.
+    // Always show the servers' RPC loop, however many lines the client's link takes.
     let first = blocks.iter().map(|(_, lines)| lines.len()).find(|&count| count > 0);
     lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1)));
     lines.extend(period.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
 
-fn block(name: String, remarks: &str, link: &Link) -> Block {
+fn link_block(name: String, remarks: &str, link: &Link) -> Block {
     let at = if link.site.is_empty() { "" } else { " at " };
     let mut lines = paragraph("  ", &format!("{name}{at}{}{remarks}", link.site));
     lines.extend(paragraph("      ", &format_exchange(link)));
     (name, lines)
 }
 
-fn route(from: &str, to: Option<u64>) -> String {
+fn format_route(from: &str, to: Option<u64>) -> String {
     to.map_or_else(|| from.to_owned(), |to| format!("{from} → S{to}"))
 }
 
-fn remarks(link: &Link, end: u64) -> String {
+fn link_remarks(link: &Link, end: u64) -> String {
     let mut text = String::new();
     if link.requests.count >= MIN_LOOP_CALLS && link.interval > 0 {
         let millis = link.interval as f64 / 1e6;
         let digits = if millis < 10.0 { 3 } else { 0 };
         text += &format!(", one per {millis:.digits$} ms");
     }
-    if link.last + LONG_WAIT < end {
-        text += &format!(", none after {}", seconds(link.last));
+    if link.last + LONG_WAIT_NANOS < end {
+        text += &format!(", none after {}", fmt_secs(link.last));
     }
     if (3..link.requests.count).contains(&link.equal) {
         text += &format!(", the last {} equal", link.equal);
@@ -200,7 +204,7 @@ fn describe_similar(link: &Link) -> String {
     } else if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
         format!(" (similar to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
     } else if similar.len() <= MAX_SIMILAR_LINKS {
-        let routes = Vec::from_iter(similar.iter().map(|(from, to)| route(from, *to)));
+        let routes = Vec::from_iter(similar.iter().map(|(from, to)| format_route(from, *to)));
         format!(" (similar: {})", routes.join(", "))
     } else {
         format!(" ({} similar links)", similar.len())
@@ -230,7 +234,7 @@ fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
     let mut equal: Vec<(String, Vec<String>)> = Vec::new();
     let mut long = Vec::new();
     for field in fields {
-        let groups = by_value(field.values.iter().map(|(id, value)| (*id, &**value)));
+        let groups = servers_by_value(field.values.iter().map(|(id, value)| (*id, &**value)));
         let is_short = groups.iter().all(|(_, value)| value.chars().count() <= MAX_CELL_WIDTH);
         if let [(who, value)] = &groups[..] {
             let pair = format!("{}={value}", field.name);
@@ -249,7 +253,7 @@ fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
     if fields.is_empty() {
         return Vec::new();
     }
-    let mut lines = table(&format!("state at {}", seconds(end)), &short);
+    let mut lines = state_table(&format!("state at {}", fmt_secs(end)), &short);
     for (who, pairs) in equal {
         lines.extend(paragraph(&format!("  {who}: "), &pairs.join(", ")));
     }
@@ -266,7 +270,7 @@ fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
 }
 
 /// Returns a row for each field, with the lines that write it if there is room.
-fn table(heading: &str, fields: &[&Field]) -> Vec<String> {
+fn state_table(heading: &str, fields: &[&Field]) -> Vec<String> {
     let Some(first) = fields.first() else { return vec![format!("{heading}:")] };
     let mut lines = vec![heading.to_owned()];
     lines.extend(fields.iter().map(|field| format!("  {}", escaped(&field.name))));
@@ -276,7 +280,7 @@ fn table(heading: &str, fields: &[&Field]) -> Vec<String> {
     }
     for count in (1..=3).rev() {
         let mut wide = lines.clone();
-        let cells = Vec::from_iter(fields.iter().map(|field| sites(field, count)));
+        let cells = Vec::from_iter(fields.iter().map(|field| format_write_sites(field, count)));
         if cells.iter().any(|cell| !cell.is_empty()) {
             add_column(&mut wide, "written at".to_owned(), cells);
         }
@@ -288,7 +292,7 @@ fn table(heading: &str, fields: &[&Field]) -> Vec<String> {
 }
 
 /// Writes the latest lines that have changed a field, without their folders.
-fn sites(field: &Field, count: usize) -> String {
+fn format_write_sites(field: &Field, count: usize) -> String {
     let names = field.sites.iter().take(count).filter_map(|site| site.rsplit('/').next());
     Vec::from_iter(names).join(" ")
 }

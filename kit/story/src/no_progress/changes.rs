@@ -7,8 +7,8 @@ use record::description;
 use record::step::Step;
 
 use super::states::States;
-use super::{seconds, server_list};
-use crate::heuristics::{Counter, counter, is_previous_config, mentions_config, shard_items};
+use super::{fmt_secs, server_list};
+use crate::heuristics::{Counter, counter_kind, is_previous_config, mentions_config, shard_items};
 use crate::layout::collapse;
 use crate::payload;
 use crate::steps::group;
@@ -19,7 +19,6 @@ const MAX_VALUE_LEN: usize = 24;
 /// A server, a field name, and optionally a shard's index within that field.
 type FieldKey = (u64, String, Option<u64>);
 
-/// When a value has changed, and from what to what.
 #[derive(Clone, Debug, Default)]
 struct Change {
     at: u64,
@@ -39,8 +38,8 @@ struct ConfigChange {
 pub(super) struct ChangeTracker {
     config_changes: BTreeMap<u64, ConfigChange>,
     /// The last change of each counter and each shard, ignoring log replay after a restart.
-    last: BTreeMap<FieldKey, Change>,
-    pub(super) boots: BTreeMap<u64, u64>,
+    last_changes: BTreeMap<FieldKey, Change>,
+    pub(super) boot_times: BTreeMap<u64, u64>,
     /// For each kind of counter, a sentence about the first one that has decreased.
     pub(super) regressions: BTreeMap<Counter, String>,
 }
@@ -54,7 +53,8 @@ impl ChangeTracker {
         let mut has_adopted = false;
         for [name, old, new] in fields.iter().filter(|[name, ..]| !is_previous_config(name)) {
             let change = Change { old: old.clone(), new: new.clone(), ..now.clone() };
-            if let (Some(kind), Ok(old), Ok(new)) = (counter(name), old.parse(), new.parse::<u64>())
+            if let (Some(kind), Ok(old), Ok(new)) =
+                (counter_kind(name), old.parse(), new.parse::<u64>())
             {
                 if new < old {
                     let when = now.format_when(true);
@@ -68,7 +68,7 @@ impl ChangeTracker {
                     has_adopted = true;
                 }
             } else if mentions_config(name) && name.contains('.') && has_adopted {
-                // The number stands for the rest of its configuration.
+                // The configuration number already implies these fields.
                 continue;
             } else if !mentions_config(name) {
                 self.store_shard_changes(peer, name, &change);
@@ -97,7 +97,8 @@ impl ChangeTracker {
 
     /// Stores a change and returns true, unless a restarted server is only replaying its log.
     fn store(&mut self, key: FieldKey, change: Change) -> bool {
-        if let Some(known) = self.last.get(&key).filter(|it| self.is_before_boot(key.0, it)) {
+        if let Some(known) = self.last_changes.get(&key).filter(|it| self.is_before_boot(key.0, it))
+        {
             let is_replay = match (change.new.parse::<u64>(), known.new.parse()) {
                 (Ok(new), Ok(known)) if key.2.is_none() => new <= known,
                 _ => change.old != known.new,
@@ -106,19 +107,22 @@ impl ChangeTracker {
                 return false;
             }
         }
-        self.last.insert(key, change);
+        self.last_changes.insert(key, change);
         true
     }
 
     /// Returns whether a server has restarted since a change, and has had no new configuration.
     fn is_before_boot(&self, peer: u64, change: &Change) -> bool {
         let adopted = self.config_changes.get(&peer).map_or(0, |it| it.change.at);
-        self.boots.get(&peer).is_some_and(|&boot| change.at.max(adopted) < boot)
+        self.boot_times.get(&peer).is_some_and(|&boot| change.at.max(adopted) < boot)
     }
 
     /// Returns the first server of each group to adopt the group's newest configuration. That is
     /// usually the leader, which may do more than its followers.
-    fn adopters<'a>(&self, names: &'a [(u64, String)]) -> BTreeMap<&'a str, (u64, &ConfigChange)> {
+    fn first_adopters<'a>(
+        &self,
+        names: &'a [(u64, String)],
+    ) -> BTreeMap<&'a str, (u64, &ConfigChange)> {
         let mut all = Vec::new();
         for (id, name) in names {
             all.extend(self.config_changes.get(id).map(|adoption| (group(name), (*id, adoption))));
@@ -128,7 +132,7 @@ impl ChangeTracker {
     }
 
     fn last_shard_change(&self, peer: u64, shard: u64) -> Option<(&FieldKey, &Change)> {
-        let all = self.last.iter().filter(|(key, _)| key.0 == peer && key.2 == Some(shard));
+        let all = self.last_changes.iter().filter(|(key, _)| key.0 == peer && key.2 == Some(shard));
         all.max_by_key(|(_, change)| change.at)
     }
 
@@ -140,7 +144,7 @@ impl ChangeTracker {
         states: &States,
     ) -> Vec<String> {
         let mut changes = Vec::new();
-        for (name, (id, _)) in self.adopters(names) {
+        for (name, (id, _)) in self.first_adopters(names) {
             changes
                 .extend(self.last_shard_change(id, shard).map(|(key, change)| (name, key, change)));
         }
@@ -151,7 +155,7 @@ impl ChangeTracker {
             let is_new = last_site.replace(&change.site) != Some(&change.site);
             let mut line = format!("S{}: {}", key.0, change.describe(key, is_new));
             let ids = names.iter().filter(|it| group(&it.1) == name).map(|it| it.0);
-            let without = server_list(ids.filter(|&id| change.is_missing(states, id, key)));
+            let without = server_list(ids.filter(|&id| change.is_missing_on(states, id, key)));
             line.extend((!without.is_empty()).then(|| format!("; not on {without}")));
             lines.push(line);
         }
@@ -161,11 +165,11 @@ impl ChangeTracker {
     /// Describes the last configuration change of each group.
     pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<String> {
         let mut parts = Vec::new();
-        for (id, ConfigChange { field, change, .. }) in self.adopters(names).values() {
+        for (id, ConfigChange { field, change, .. }) in self.first_adopters(names).values() {
             let Change { old, new, .. } = change;
             let mut part = format!("S{id} {field} {old} → {new} {}", change.format_when(false));
-            if let Some(&boot) = self.boots.get(id).filter(|&&at| at > change.at) {
-                part += &format!(", restart at {}", seconds(boot));
+            if let Some(&boot) = self.boot_times.get(id).filter(|&&at| at > change.at) {
+                part += &format!(", restart at {}", fmt_secs(boot));
             }
             parts.push(part);
         }
@@ -177,14 +181,14 @@ impl Change {
     /// Formats the time. Without a source location, an earlier step may have made the change.
     fn format_when(&self, with_site: bool) -> String {
         match &self.site {
-            Some(site) if with_site => format!("at {} at {site}", seconds(self.at)),
-            Some(_) => format!("at {}", seconds(self.at)),
-            None => format!("by {}", seconds(self.at)),
+            Some(site) if with_site => format!("at {} at {site}", fmt_secs(self.at)),
+            Some(_) => format!("at {}", fmt_secs(self.at)),
+            None => format!("by {}", fmt_secs(self.at)),
         }
     }
 
-    /// Returns whether a server's item of a shard is as before this change.
-    fn is_missing(&self, states: &States, server: u64, (_, name, shard): &FieldKey) -> bool {
+    /// Returns whether a server's entry for the shard still has the old value.
+    fn is_missing_on(&self, states: &States, server: u64, (_, name, shard): &FieldKey) -> bool {
         let Some((value, shard)) = states.value(server, name).zip(*shard) else { return false };
         let Some(items) = shard_items(name, value) else { return false };
         *items.get(&shard).unwrap_or(&"absent") == self.old
