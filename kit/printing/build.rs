@@ -28,13 +28,12 @@ fn main() -> io::Result<()> {
             cargo,
             "cargo::warning=this workspace shares its target folder with {}, so Cargo builds all \
              labs again whenever you switch; give each workspace its own CARGO_TARGET_DIR",
-            workspace(other).display()
+            workspace_root(other).display()
         )?;
     }
     fs::write(record, format!("{output}\n{}", package.display()))
 }
 
-/// Returns the top folder of the workspace that contains a package.
-fn workspace(package: &Path) -> &Path {
+fn workspace_root(package: &Path) -> &Path {
     package.ancestors().find(|folder| folder.join("Cargo.lock").exists()).unwrap_or(package)
 }

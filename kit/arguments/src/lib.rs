@@ -26,7 +26,7 @@ pub fn parse_checked<T: Parser>(
 ) -> T {
     let arguments = Vec::from_iter(arguments);
     let parsed = T::try_parse_from(&arguments).and_then(check);
-    parsed.unwrap_or_else(|error| exit(&T::command(), &error, &arguments, status))
+    parsed.unwrap_or_else(|error| report_and_exit(&T::command(), &error, &arguments, status))
 }
 
 /// Parses a command line as [`parse`] does, for a program that does not use clap's macros.
@@ -37,7 +37,7 @@ pub fn matches(
 ) -> ArgMatches {
     let arguments = Vec::from_iter(arguments);
     let parsed = command.try_get_matches_from_mut(&arguments);
-    parsed.unwrap_or_else(|error| exit(&command, &error, &arguments, status))
+    parsed.unwrap_or_else(|error| report_and_exit(&command, &error, &arguments, status))
 }
 
 /// Parses a number of seconds, or a duration as Go writes it: `45s`, `1m30s`, `500ms`.
@@ -70,17 +70,21 @@ fn parse_with_units(text: &str) -> Option<f64> {
     Some(number * seconds + if rest.is_empty() { 0.0 } else { parse_with_units(rest)? })
 }
 
-fn exit(command: &Command, error: &clap::Error, arguments: &[OsString], status: i32) -> ! {
+fn report_and_exit(
+    command: &Command,
+    error: &clap::Error,
+    arguments: &[OsString],
+    status: i32,
+) -> ! {
     if error.use_stderr() {
-        printing::error_line!("{}: {}", command.get_name(), message(error, arguments));
+        printing::error_line!("{}: {}", command.get_name(), error_text(error, arguments));
         std::process::exit(status);
     }
     // Help or the version.
     error.exit()
 }
 
-/// Returns the message that reports the error. `arguments` is the command line.
-fn message(error: &clap::Error, arguments: &[OsString]) -> String {
+fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
     if error.kind() != ErrorKind::InvalidUtf8 {
         return one_line(error);
     }
@@ -129,11 +133,10 @@ mod tests {
         file: Option<std::path::PathBuf>,
     }
 
-    /// Returns the error message for a command line with this wrong argument.
     fn message_for(argument: &[u8]) -> String {
         let arguments = ["program".into(), OsString::from_vec(argument.to_vec())];
         let error = TestArgs::try_parse_from(&arguments).expect_err("the argument is wrong");
-        message(&error, &arguments)
+        error_text(&error, &arguments)
     }
 
     #[test]
@@ -161,7 +164,7 @@ mod tests {
         let missing = "the following required arguments were not provided: --count <COUNT>";
         let error = TestArgs::try_parse_from(["program"]).expect_err("an argument is missing");
         let usage = "Usage: program --count <COUNT> [FILE]";
-        assert_eq!(message(&error, &[]), format!("{missing}; {usage}"));
+        assert_eq!(error_text(&error, &[]), format!("{missing}; {usage}"));
     }
 
     #[derive(Debug, Parser)]
@@ -174,7 +177,7 @@ mod tests {
     fn message_about_a_missing_subcommand_is_not_the_help() {
         let error = Commands::try_parse_from(["program"]).expect_err("a subcommand is missing");
         let expected = "a subcommand is missing; Usage: program <COMMAND>";
-        assert_eq!(message(&error, &[]), expected);
+        assert_eq!(error_text(&error, &[]), expected);
     }
 
     #[test]
@@ -185,6 +188,6 @@ mod tests {
         let arguments = arguments.map(|argument| OsString::from_vec(argument.to_vec()));
         let error = TestArgs::try_parse_from(&arguments).expect_err("the arguments are wrong");
         let shown = r"the argument \xff or --count=\xfd";
-        assert_eq!(message(&error, &arguments), format!("{shown} {rule}"));
+        assert_eq!(error_text(&error, &arguments), format!("{shown} {rule}"));
     }
 }

@@ -12,7 +12,7 @@ use std::fmt::Write;
 /// Escapes text for a message of one line. Also escapes line ends and tabs.
 pub fn escaped<T: AsRef<[u8]> + ?Sized>(text: &T) -> Cow<'_, str> {
     let text = text.as_ref();
-    if let Some(plain) = plain(text) {
+    if let Some(plain) = as_printable_ascii(text) {
         return Cow::Borrowed(plain);
     }
     let mut into = String::with_capacity(text.len());
@@ -27,7 +27,8 @@ pub fn escaped<T: AsRef<[u8]> + ?Sized>(text: &T) -> Cow<'_, str> {
 pub fn escaped_lines<T: AsRef<[u8]> + ?Sized>(text: &T) -> Cow<'_, str> {
     let text = text.as_ref();
     let mut lines = text.split(|&byte| byte == b'\n' || byte == b'\t');
-    if let (true, Ok(plain)) = (lines.all(|line| plain(line).is_some()), std::str::from_utf8(text))
+    if let (true, Ok(plain)) =
+        (lines.all(|line| as_printable_ascii(line).is_some()), std::str::from_utf8(text))
     {
         return Cow::Borrowed(plain);
     }
@@ -45,8 +46,7 @@ pub fn escaped_name<T: AsRef<OsStr> + ?Sized>(name: &T) -> Cow<'_, str> {
     escaped(name.as_ref().as_encoded_bytes())
 }
 
-/// Returns the text if all its bytes are visible ASCII characters.
-fn plain(text: &[u8]) -> Option<&str> {
+fn as_printable_ascii(text: &[u8]) -> Option<&str> {
     let is_plain = text.iter().all(|byte| (b' '..=b'~').contains(byte));
     is_plain.then(|| std::str::from_utf8(text).expect("ASCII is UTF-8"))
 }
@@ -54,16 +54,16 @@ fn plain(text: &[u8]) -> Option<&str> {
 /// Escapes `text` and appends the result to `into`. Replaces each tab by `tab`.
 pub fn escape(text: &[u8], tab: char, into: &mut String) {
     for chunk in text.utf8_chunks() {
-        escape_valid(chunk.valid(), tab, into);
+        escape_utf8(chunk.valid(), tab, into);
         for byte in chunk.invalid() {
             let _ = write!(into, "\\x{byte:02x}");
         }
     }
 }
 
-fn escape_valid(text: &str, tab: char, into: &mut String) {
+fn escape_utf8(text: &str, tab: char, into: &mut String) {
     // Nearly all text is plain, and plain text can be copied as a whole.
-    if let Some(plain) = plain(text.as_bytes()) {
+    if let Some(plain) = as_printable_ascii(text.as_bytes()) {
         into.push_str(plain);
         return;
     }
@@ -88,7 +88,7 @@ fn controls_terminal(character: char) -> bool {
 mod tests {
     use super::*;
 
-    fn appended(text: &[u8]) -> String {
+    fn escape_after_prompt(text: &[u8]) -> String {
         let mut into = "> ".to_owned();
         escape(text, '\t', &mut into);
         into
@@ -96,15 +96,15 @@ mod tests {
 
     #[test]
     fn plain_text_is_unchanged() {
-        assert_eq!(appended(b"S1 [x] 100% \\n"), "> S1 [x] 100% \\n");
-        assert_eq!(appended("S1 größer\t日本".as_bytes()), "> S1 größer\t日本");
+        assert_eq!(escape_after_prompt(b"S1 [x] 100% \\n"), "> S1 [x] 100% \\n");
+        assert_eq!(escape_after_prompt("S1 größer\t日本".as_bytes()), "> S1 größer\t日本");
     }
 
     #[test]
     fn control_characters_are_escaped() {
-        assert_eq!(appended(b"\x1b[2J\x07\r\x7f\0"), "> \\x1b[2J\\x07\\x0d\\x7f\\x00");
-        assert_eq!(appended("\u{9b}2J \u{202e}".as_bytes()), "> \\u{9b}2J \\u{202e}");
-        assert_eq!(appended(b"a\xff\xe2\x82z"), "> a\\xff\\xe2\\x82z");
+        assert_eq!(escape_after_prompt(b"\x1b[2J\x07\r\x7f\0"), "> \\x1b[2J\\x07\\x0d\\x7f\\x00");
+        assert_eq!(escape_after_prompt("\u{9b}2J \u{202e}".as_bytes()), "> \\u{9b}2J \\u{202e}");
+        assert_eq!(escape_after_prompt(b"a\xff\xe2\x82z"), "> a\\xff\\xe2\\x82z");
     }
 
     #[test]

@@ -9,7 +9,7 @@ const CHILD_ENV_VAR: &str = "PRINTING_CHILD";
 
 /// Runs the body of the test `name` in a child process with this standard
 /// error, and without libtest's capture. Returns `None` in the child process.
-fn in_child(name: &str, stderr: Stdio, body: impl FnOnce()) -> Option<(ExitStatus, String)> {
+fn run_in_child(name: &str, stderr: Stdio, body: impl FnOnce()) -> Option<(ExitStatus, String)> {
     if std::env::var_os(CHILD_ENV_VAR).is_some() {
         body();
         return None;
@@ -38,7 +38,7 @@ fn diagnostics_do_not_end_a_program() {
         closed_pipe(),
     ];
     for stderr in broken {
-        let output = in_child("diagnostics_do_not_end_a_program", stderr, || {
+        let output = run_in_child("diagnostics_do_not_end_a_program", stderr, || {
             printing::error_line!("one {}", 1);
             printing::to_captured_stderr("two\n");
             printing::to_stderr("three\n");
@@ -52,7 +52,7 @@ fn diagnostics_do_not_end_a_program() {
 
 #[test]
 fn control_characters_are_escaped() {
-    let output = in_child("control_characters_are_escaped", Stdio::piped(), || {
+    let output = run_in_child("control_characters_are_escaped", Stdio::piped(), || {
         printing::error_line!("a\x1b[2J\n{}", "b");
         printing::to_stderr("c\x07\n\td\n");
         std::process::exit(0);
@@ -64,7 +64,7 @@ fn control_characters_are_escaped() {
 #[test]
 fn control_characters_of_a_panic_message_are_escaped() {
     let name = "control_characters_of_a_panic_message_are_escaped";
-    let output = in_child(name, Stdio::piped(), || {
+    let output = run_in_child(name, Stdio::piped(), || {
         printing::escape_panics();
         panic!("the record \x1b[2J is too long");
     });

@@ -24,19 +24,19 @@ type Source<'a> = Box<dyn Read + 'a>;
 /// names the format.
 pub struct Text<'a> {
     source: Source<'a>,
-    has_begun: bool,
+    is_format_detected: bool,
 }
 
 impl<'a> Text<'a> {
     /// Wraps a source, and reads nothing yet.
     pub fn new(source: impl Read + 'a) -> Self {
-        Text { source: Box::new(source), has_begun: false }
+        Text { source: Box::new(source), is_format_detected: false }
     }
 }
 
 impl Read for Text<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if !mem::replace(&mut self.has_begun, true) {
+        if !mem::replace(&mut self.is_format_detected, true) {
             let source = mem::replace(&mut self.source, Box::new(io::empty()));
             self.source = decode(source)?;
         }

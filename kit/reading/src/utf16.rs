@@ -9,7 +9,7 @@ type ByteOrder = fn([u8; 2]) -> u16;
 /// Stands for a broken character. It is invalid in UTF-8 too, so the damage stays visible.
 const INVALID_BYTE: u8 = 0xff;
 
-/// Returns the byte order of a text with this start, if it is in UTF-16.
+/// Detects UTF-16 from the first bytes of a stream, and returns its byte order.
 pub(crate) fn byte_order(start: &[u8]) -> Option<ByteOrder> {
     let zeros = |side| start.iter().skip(side).step_by(2).filter(|&&byte| byte == 0).count();
     // Without a mark, each digit, space and Latin letter has a zero on the same side.
@@ -27,27 +27,26 @@ pub(crate) fn byte_order(start: &[u8]) -> Option<ByteOrder> {
 pub(crate) struct Utf16<R> {
     source: R,
     order: ByteOrder,
-    /// The first bytes of a character whose other bytes have not arrived.
-    incomplete: Vec<u8>,
-    converted: VecDeque<u8>,
+    partial_char: Vec<u8>,
+    utf8: VecDeque<u8>,
 }
 
 impl<R> Utf16<R> {
     pub(crate) fn new(source: R, order: ByteOrder) -> Self {
-        Utf16 { source, order, incomplete: Vec::new(), converted: VecDeque::new() }
+        Utf16 { source, order, partial_char: Vec::new(), utf8: VecDeque::new() }
     }
 
     fn convert(&mut self, bytes: &[u8]) {
-        self.incomplete.extend_from_slice(bytes);
+        self.partial_char.extend_from_slice(bytes);
         let mut units =
-            Vec::from_iter(self.incomplete.as_chunks().0.iter().copied().map(self.order));
+            Vec::from_iter(self.partial_char.as_chunks().0.iter().copied().map(self.order));
         // The first half of a surrogate pair waits for the second.
         units.pop_if(|unit| (0xd800..0xdc00).contains(unit));
-        self.incomplete.drain(..2 * units.len());
+        self.partial_char.drain(..2 * units.len());
         for character in char::decode_utf16(units) {
             match character {
-                Ok(character) => self.converted.extend(character.encode_utf8(&mut [0; 4]).bytes()),
-                Err(_) => self.converted.push_back(INVALID_BYTE),
+                Ok(character) => self.utf8.extend(character.encode_utf8(&mut [0; 4]).bytes()),
+                Err(_) => self.utf8.push_back(INVALID_BYTE),
             }
         }
     }
@@ -56,16 +55,16 @@ impl<R> Utf16<R> {
 impl<R: Read> Read for Utf16<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let mut bytes = [0; 8192];
-        while self.converted.is_empty() {
+        while self.utf8.is_empty() {
             match self.source.read(&mut bytes)? {
-                0 if self.incomplete.is_empty() => break,
+                0 if self.partial_char.is_empty() => break,
                 0 => {
-                    self.incomplete.clear();
-                    self.converted.push_back(INVALID_BYTE);
+                    self.partial_char.clear();
+                    self.utf8.push_back(INVALID_BYTE);
                 }
                 count => self.convert(&bytes[..count]),
             }
         }
-        self.converted.read(buffer)
+        self.utf8.read(buffer)
     }
 }

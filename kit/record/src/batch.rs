@@ -62,7 +62,7 @@ pub struct Batch {
     pub rpcs: Mean,
     /// The first failed run, if there is one.
     pub failures: Vec<Failure>,
-    /// Whether the test has passed its share of the [`MANY_SEEDS`] of tests that failed together.
+    /// Whether the test passed its share of [`MANY_SEEDS`]. Tests that failed together split them.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_passed_share: bool,
@@ -144,7 +144,7 @@ impl Batch {
 
     /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
     /// or alone until it is fixed. `stored` are all earlier batches of the test, the oldest first.
-    fn replaces_among(&self, earlier: &Batch, stored: &[Batch]) -> bool {
+    fn replaces_given_history(&self, earlier: &Batch, stored: &[Batch]) -> bool {
         if !self.replaces(earlier) {
             return false;
         }

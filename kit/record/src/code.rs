@@ -39,7 +39,7 @@ impl Present {
     /// Returns the code of the labs in these folders.
     pub fn code(&self, labs: &[PathBuf]) -> Code {
         let labs = labs.iter().map(|lab| lab.strip_prefix(&self.root).unwrap_or(lab));
-        Code(labs.map(|lab| (lab.to_owned(), self.lab(lab).hash)).collect())
+        Code(labs.map(|lab| (lab.to_owned(), self.lab_hashes(lab).hash)).collect())
     }
 
     /// Returns whether a batch ran the current code. Legacy batches have only a timestamp, which is
@@ -47,13 +47,14 @@ impl Present {
     pub fn has(&self, batch: &Batch, labs: &[PathBuf]) -> bool {
         match &batch.code {
             Some(Code(hashes)) => {
-                !hashes.is_empty() && hashes.iter().all(|(lab, hash)| self.lab(lab).has_hash(hash))
+                !hashes.is_empty()
+                    && hashes.iter().all(|(lab, hash)| self.lab_hashes(lab).has_hash(hash))
             }
-            None => labs.iter().all(|lab| self.lab(lab).last_modified <= Some(batch.began)),
+            None => labs.iter().all(|lab| self.lab_hashes(lab).last_modified <= Some(batch.began)),
         }
     }
 
-    fn lab(&self, lab: &Path) -> LabHashes {
+    fn lab_hashes(&self, lab: &Path) -> LabHashes {
         let mut labs = self.labs.borrow_mut();
         labs.entry(self.root.join(lab)).or_insert_with_key(|folder| LabHashes::read(folder)).clone()
     }
@@ -72,7 +73,7 @@ impl LabHashes {
         let mut files = rust_files(folder);
         // The student's own tests change no other result.
         files.retain(|it| !(it.ends_with("mine.rs") && it.starts_with(folder.join("tests"))));
-        let sources = with_included(folder, files);
+        let sources = read_with_includes(folder, files);
         let mut legacy_hash = DefaultHasher::new();
         for (file, contents) in &sources {
             (file.strip_prefix(folder).unwrap_or(file), hash_of(contents)).hash(&mut legacy_hash);
@@ -87,7 +88,7 @@ impl LabHashes {
                 format!("{} {}\n", printing::with_slashes(&name), contents.len()).as_bytes(),
             );
             hash.write(&contents);
-            last_modified = last_modified.max(modified(&file));
+            last_modified = last_modified.max(modified_time(&file));
         }
         LabHashes {
             hash: format!("{:016x}", hash.finish()),
@@ -101,20 +102,19 @@ impl LabHashes {
     }
 }
 
-/// Files and their contents.
-type Files = BTreeMap<PathBuf, Vec<u8>>;
+type FileContents = BTreeMap<PathBuf, Vec<u8>>;
 
 /// Returns a hash of each source of a lab: its manifest, its Rust files, and what these include.
 /// Other files, such as the logs of its tests, do not count.
 pub fn sources(lab: &Path) -> BTreeMap<PathBuf, u64> {
-    let files = with_scenarios(lab, with_included(lab, rust_files(lab)));
+    let files = with_scenarios(lab, read_with_includes(lab, rust_files(lab)));
     files.into_iter().map(|(file, contents)| (file, hash_of(&contents))).collect()
 }
 
 /// Adds the scenarios that a source names. A macro of the tester includes them.
-fn with_scenarios(lab: &Path, mut sources: Files) -> Files {
+fn with_scenarios(lab: &Path, mut sources: FileContents) -> FileContents {
     let code = String::from_iter(sources.values().map(|it| String::from_utf8_lossy(it)));
-    for file in entries(&lab.join("scenarios")) {
+    for file in dir_entries(&lab.join("scenarios")) {
         let name = format!("\"{}\"", file.file_stem().unwrap_or_default().display());
         if file.extension() == Some("scenario".as_ref()) && code.contains(&name) {
             let contents = fs::read(&file).unwrap_or_default();
@@ -124,7 +124,7 @@ fn with_scenarios(lab: &Path, mut sources: Files) -> Files {
     sources
 }
 
-fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> Files {
+fn read_with_includes(lab: &Path, mut files: Vec<PathBuf>) -> FileContents {
     files.push(lab.join("Cargo.toml"));
     let mut sources = BTreeMap::new();
     while let Some(file) = files.pop() {
@@ -142,7 +142,7 @@ fn with_included(lab: &Path, mut files: Vec<PathBuf>) -> Files {
     sources
 }
 
-/// Returns the texts in quotes that may name an included file.
+/// Returns the string literals that may name an included file.
 fn included_names(code: &str) -> impl Iterator<Item = &str> {
     let starts = INCLUDE_MARKERS.iter().flat_map(|word| code.split(word).skip(1));
     let calls = starts.filter_map(|rest| rest.split([';', ']']).next());
@@ -158,7 +158,7 @@ fn resolve_path(lab: &Path, file: &Path) -> Option<PathBuf> {
 
 fn rust_files(folder: &Path) -> Vec<PathBuf> {
     let mut files = Vec::new();
-    for path in entries(folder) {
+    for path in dir_entries(folder) {
         // Editors keep files such as `.#raft.rs`, and Cargo marks its target folders.
         if path.file_name().is_some_and(|name| name.as_encoded_bytes().starts_with(b".")) {
             continue;
@@ -180,11 +180,11 @@ fn hash_of(contents: &[u8]) -> u64 {
     hash.finish()
 }
 
-fn entries(folder: &Path) -> Vec<PathBuf> {
+fn dir_entries(folder: &Path) -> Vec<PathBuf> {
     fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path()).collect()
 }
 
-fn modified(path: &Path) -> Option<SystemTime> {
+fn modified_time(path: &Path) -> Option<SystemTime> {
     path.metadata().ok()?.modified().ok()
 }
 

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::debug::{Shape, canonical, is_opening, shape, split, top_level};
+use crate::debug::{Shape, bracket_shape, canonical, is_open_bracket, split, top_level_bytes};
 
 /// Lists up to this many bytes are shown in full. Longer ones show only their changed items.
 const MAX_INLINE_LEN: usize = 30;
@@ -55,21 +55,22 @@ enum Value<'a> {
     Plain,
 }
 
-fn items(text: &str) -> Vec<&str> {
+fn split_items(text: &str) -> Vec<&str> {
     let items = split(text).into_iter().map(str::trim);
     items.filter(|item| !item.is_empty() && *item != "..").collect()
 }
 
 /// Splits `key: value`.
 fn split_entry(item: &str) -> Option<(&str, &str)> {
-    let (at, _) = top_level(item).find(|&(at, _)| item.as_bytes()[at..].starts_with(b": "))?;
+    let (at, _) =
+        top_level_bytes(item).find(|&(at, _)| item.as_bytes()[at..].starts_with(b": "))?;
     Some((&item[..at], &item[at + 2..]))
 }
 
 /// Splits `a=1 b=[2, 3]`.
 fn split_pairs(text: &str) -> Vec<(&str, &str)> {
     let is_in_name = |c: char| c.is_alphanumeric() || c == '_';
-    let signs = top_level(text).filter(|&(_, byte)| byte == b'=');
+    let signs = top_level_bytes(text).filter(|&(_, byte)| byte == b'=');
     let names = signs.map(|(at, _)| (text[..at].trim_end_matches(is_in_name).len(), at));
     let names = Vec::from_iter(names.filter(|(begin, sign)| begin < sign));
     let ends = names.iter().skip(1).map(|&(begin, _)| begin).chain([text.len()]);
@@ -81,7 +82,7 @@ fn split_pairs(text: &str) -> Vec<(&str, &str)> {
 
 impl<'a> Value<'a> {
     fn parse(text: &'a str) -> Self {
-        let mut groups = top_level(text).filter(|(_, byte)| is_opening(*byte));
+        let mut groups = top_level_bytes(text).filter(|(_, byte)| is_open_bracket(*byte));
         let (Some((open, bracket)), None) = (groups.next(), groups.next()) else {
             return Value::Plain;
         };
@@ -89,10 +90,12 @@ impl<'a> Value<'a> {
             return Value::Plain;
         };
         let name = text[..open].trim();
-        let items = items(inner);
+        let items = split_items(inner);
         let entries = || items.iter().map(|item| split_entry(item)).collect::<Option<Vec<_>>>();
         match (bracket == b'{').then(entries).flatten() {
-            Some(entries) if shape(name, bracket) == Shape::Struct => Value::Struct(name, entries),
+            Some(entries) if bracket_shape(name, bracket) == Shape::Struct => {
+                Value::Struct(name, entries)
+            }
             Some(entries) => Value::Map(entries),
             None => Value::List(name, items),
         }
@@ -124,7 +127,7 @@ fn field_name(path: &str) -> &str {
     if path.is_empty() { "state" } else { path }
 }
 
-/// Every heartbeat changes a time, so times do not count.
+/// Times are ignored, because every heartbeat changes one.
 fn is_time(value: &str) -> bool {
     let number = value.strip_suffix('s').map(|rest| rest.trim_end_matches(['m', 'µ', 'n']));
     value.starts_with("Instant {") || number.is_some_and(|number| number.parse::<f64>().is_ok())
@@ -270,7 +273,7 @@ impl Changes {
         let first = old.iter().zip(new).take_while(|(one, other)| one == other).count();
         let old = &old[first..];
         let new = &new[first..];
-        // A log may lose its beginning, and a queue moves on.
+        // Logs and queues may drop items at the front, so skip the common suffix too.
         let last = old.iter().rev().zip(new.iter().rev()).take_while(|(a, b)| a == b).count();
         let (old, new) = (&old[..old.len() - last], &new[..new.len() - last]);
         if old.len() != new.len() {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::bundle::Operation;
 
-const CHARS_PER_END: usize = 200;
+const HEAD_TAIL_CHARS: usize = 200;
 
 /// How a run has failed. In JSON, the names are in snake case.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -279,7 +279,7 @@ fn to_u64<N: Copy + TryInto<u64>>(number: &N) -> Option<u64> {
 }
 
 fn truncated_debug(value: &dyn Debug) -> String {
-    crate::debug::without_middle(&format!("{value:?}"), CHARS_PER_END)
+    crate::debug::without_middle(&format!("{value:?}"), HEAD_TAIL_CHARS)
 }
 
 #[cfg(test)]

@@ -12,8 +12,8 @@ pub struct Stretch {
     pub since: u64,
     /// The servers that the test waits for.
     pub behind: Vec<u64>,
-    /// What the test waits for, and then who waits for what. Or a call of the test that has had no
-    /// effect, and then its own calls. Or a typical operation that is too slow, and then its steps.
+    /// The wait chain, starting at the test. Alternatively, a test call that had no effect and its
+    /// RPCs, or a typical slow operation and its steps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chain: Vec<String>,
     /// Whether the chain is about a call without effect. Then there are no links, states and threads.

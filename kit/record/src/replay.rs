@@ -6,7 +6,7 @@ use printing::{Shell, shell_quoted};
 
 use crate::name;
 
-/// The variables that can change the run of a seed, or what it finds.
+/// The environment variables that can change a seeded run or its verdict.
 pub const VARIABLES: [&str; 11] = [
     "LAB_CLOCK",
     "LAB_BACKTRACE",
@@ -60,7 +60,7 @@ impl Replay {
         let mut variables = vec![format!("LAB_SEED={:#x}", self.seed)];
         variables.extend(self.variables_except(&["LAB_SEED"]));
         if let Some(faults) = &self.swept
-            && self.get("LAB_EDITS").is_none()
+            && self.variable("LAB_EDITS").is_none()
         {
             variables.push(format!("LAB_EDITS={faults}"));
         }
@@ -86,7 +86,7 @@ impl Replay {
     /// Like [`explain_line`](Self::explain_line), with a custom command for starting `lab`.
     #[doc(hidden)]
     pub fn explain_line_of(&self, lab: &str) -> Option<String> {
-        if self.get("LAB_CLOCK") == Some("real") || self.get("LAB_EDITS").is_some() {
+        if self.variable("LAB_CLOCK") == Some("real") || self.variable("LAB_EDITS").is_some() {
             return None;
         }
         let Replay { package, seed, .. } = self;
@@ -97,7 +97,7 @@ impl Replay {
         Some(Shell::HERE.line(variables.iter().map(String::as_str), &command))
     }
 
-    fn get(&self, name: &str) -> Option<&str> {
+    fn variable(&self, name: &str) -> Option<&str> {
         self.variables.iter().find(|(other, _)| other == name).map(|(_, value)| &**value)
     }
 

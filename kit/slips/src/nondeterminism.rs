@@ -8,13 +8,12 @@ use super::packages::Dependency;
 use super::{Source, paths};
 
 /// The line that gives a crate labstd's items under the name `std`.
-const IMPORT: &str = "#[macro_use] extern crate labstd as std;";
+const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
 
 /// If a file contains this text, its author has allowed such items.
 const OPT_OUT_MARKER: &str = "clippy::disallowed_";
 
-/// The items of std that labstd replaces, by their modules.
-const STD_ITEMS: [(&str, &str); 6] = [
+const REPLACED_STD_ITEMS: [(&str, &str); 6] = [
     (
         "std::thread",
         "* Builder available_parallelism current panicking park park_timeout scope sleep spawn yield_now",
@@ -26,8 +25,7 @@ const STD_ITEMS: [(&str, &str); 6] = [
     ("std::hint", "spin_loop"),
 ];
 
-/// The ways to write the macro for thread-local values.
-const THREAD_LOCAL: [&str; 2] = ["std::thread_local", "thread_local"];
+const THREAD_LOCAL_PATHS: [&str; 2] = ["std::thread_local", "thread_local"];
 
 /// The packages for which labstd has a replacement.
 const REPLACED_CRATES: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
@@ -56,7 +54,7 @@ pub(super) fn find(
     dependencies: &BTreeMap<String, Dependency>,
 ) -> Vec<String> {
     let Some(root) = sources.first() else { return Vec::new() };
-    let import = Import::detect(&root.tokens);
+    let import = LabstdImport::detect(&root.tokens);
     let mut uses = Vec::new();
     for source in sources.iter().filter(|source| !source.text.contains(OPT_OUT_MARKER)) {
         let paths = paths::find(source.tokens.clone());
@@ -81,25 +79,24 @@ pub(super) fn find(
     lints.into_iter().map(describe).collect()
 }
 
-/// Whether a crate has the [`IMPORT`].
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Import {
+enum LabstdImport {
     Complete,
     WithoutMacros,
     Missing,
 }
 
-impl Import {
+impl LabstdImport {
     fn detect(root: &TokenStream) -> Self {
         let words: Vec<String> = root.clone().into_iter().map(|token| token.to_string()).collect();
         let wanted = ["extern", "crate", "labstd", "as", "std"];
         let Some(start) = words.windows(wanted.len()).position(|words| words == wanted) else {
-            return Import::Missing;
+            return LabstdImport::Missing;
         };
         let mut attributes = words[..start].rchunks(2).take_while(|pair| pair[0] == "#");
         match attributes.any(|pair| pair[1].contains("macro_use")) {
-            true => Import::Complete,
-            false => Import::WithoutMacros,
+            true => LabstdImport::Complete,
+            false => LabstdImport::WithoutMacros,
         }
     }
 
@@ -110,9 +107,11 @@ impl Import {
             item.is_some_and(|item| is_listed(item, items))
         };
         match self {
-            Import::Complete => false,
-            Import::WithoutMacros => path == THREAD_LOCAL[1],
-            Import::Missing => THREAD_LOCAL.contains(&path) || STD_ITEMS.iter().any(is_in),
+            LabstdImport::Complete => false,
+            LabstdImport::WithoutMacros => path == THREAD_LOCAL_PATHS[1],
+            LabstdImport::Missing => {
+                THREAD_LOCAL_PATHS.contains(&path) || REPLACED_STD_ITEMS.iter().any(is_in)
+            }
         }
     }
 
@@ -123,13 +122,13 @@ impl Import {
         dependencies: &BTreeMap<String, Dependency>,
     ) -> String {
         match (self, dependencies.contains_key("labstd")) {
-            (Import::WithoutMacros, _) => {
-                format!("write the whole line `{IMPORT}` in {root}")
+            (LabstdImport::WithoutMacros, _) => {
+                format!("write the whole line `{LABSTD_IMPORT}` in {root}")
             }
-            (_, true) => format!("add the line `{IMPORT}` to {root}, above its modules"),
+            (_, true) => format!("add the line `{LABSTD_IMPORT}` to {root}, above its modules"),
             (_, false) => {
                 format!(
-                    "add the line `{IMPORT}` to {root}, and the dependency labstd to {manifest}"
+                    "add the line `{LABSTD_IMPORT}` to {root}, and the dependency labstd to {manifest}"
                 )
             }
         }

@@ -7,22 +7,20 @@ use proc_macro2::{Spacing, TokenStream, TokenTree};
 /// Returns all paths with their lines, from the first line to the last. A name that a `use`
 /// declares is replaced by its path.
 pub(super) fn find(tokens: TokenStream) -> Vec<(usize, String)> {
-    let mut paths = Paths::default();
+    let mut paths = PathCollector::default();
     paths.scan(tokens);
     paths.found
 }
 
-/// The paths in a source file, such as `std::thread::sleep`.
 #[derive(Default)]
-struct Paths {
+struct PathCollector {
     /// All paths with their lines, from the first line to the last.
     found: Vec<(usize, String)>,
     /// The full path of each name that a `use` declares.
     imported: BTreeMap<String, String>,
 }
 
-impl Paths {
-    /// Adds all paths in these tokens.
+impl PathCollector {
     fn scan(&mut self, tokens: TokenStream) {
         let mut tokens = tokens.into_iter().peekable();
         while let Some(token) = tokens.next() {
@@ -30,13 +28,13 @@ impl Paths {
                 TokenTree::Group(group) => self.scan(group.stream()),
                 TokenTree::Ident(word) if word == "use" => {
                     let tree = std::iter::from_fn(|| tokens.next_if(|token| !is_punct(token, ';')));
-                    self.import(&[], tree.collect());
+                    self.scan_use_tree(&[], tree.collect());
                 }
                 TokenTree::Ident(word) => {
                     let line = word.span().start().line;
                     let word = word.to_string();
                     let mut path = self.imported.get(&word).cloned().unwrap_or(word);
-                    while tokens.next_if(begins_separator).is_some() {
+                    while tokens.next_if(is_path_separator).is_some() {
                         tokens.next();
                         if let Some(name) =
                             tokens.next_if(|token| matches!(token, TokenTree::Ident(_)))
@@ -52,7 +50,7 @@ impl Paths {
     }
 
     /// Adds the paths of a `use` declaration, whose `tokens` follow the names `prefix`.
-    fn import(&mut self, prefix: &[String], tokens: Vec<TokenTree>) {
+    fn scan_use_tree(&mut self, prefix: &[String], tokens: Vec<TokenTree>) {
         for tree in tokens.split(|token| is_punct(token, ',')) {
             let words = tree.iter().filter_map(|token| match token {
                 TokenTree::Ident(word) if word != "self" => Some(word.to_string()),
@@ -60,7 +58,7 @@ impl Paths {
             });
             let mut names: Vec<String> = prefix.iter().cloned().chain(words).collect();
             if let Some(TokenTree::Group(group)) = tree.last() {
-                self.import(&names, group.stream().into_iter().collect());
+                self.scan_use_tree(&names, group.stream().into_iter().collect());
             } else if let Some(token) = tree.first()
                 && let Some(imported) = names.last().cloned()
             {
@@ -78,7 +76,7 @@ impl Paths {
 }
 
 /// Whether a token is the first half of `::`.
-fn begins_separator(token: &TokenTree) -> bool {
+fn is_path_separator(token: &TokenTree) -> bool {
     is_punct(token, ':')
         && matches!(token, TokenTree::Punct(punct) if punct.spacing() == Spacing::Joint)
 }

@@ -18,7 +18,7 @@ pub(super) fn find(sources: &[Source]) -> Vec<String> {
     let items = crate_statements(sources);
     let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
     let describe = |(file, tokens): &(&String, Vec<TokenTree>)| {
-        let (token, text) = shared_static(tokens, &mutable).or_else(|| dropped_guard(tokens))?;
+        let (token, text) = lint_static(tokens, &mutable).or_else(|| lint_dropped_guard(tokens))?;
         Some(format!("{file}:{}: {text}", token.span().start().line))
     };
     items.iter().filter_map(describe).collect()
@@ -29,7 +29,7 @@ pub(super) fn first_static(sources: &[Source]) -> Option<String> {
     let items = crate_statements(sources);
     let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
     items.iter().find_map(|(file, tokens)| {
-        let (name, _) = shared_static(tokens, &mutable)?;
+        let (name, _) = lint_static(tokens, &mutable)?;
         Some(format!("{name} ({file}:{})", name.span().start().line))
     })
 }
@@ -50,7 +50,7 @@ fn crate_statements(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
 
 /// Returns whether a statement may make a file a module.
 fn declares_module(statement: &[TokenTree], file: &str) -> bool {
-    let Some([name, TokenTree::Punct(_)]) = after(statement, "mod") else { return false };
+    let Some([name, TokenTree::Punct(_)]) = after_word(statement, "mod") else { return false };
     let quoted = format!("{}\"]", file.rsplit('/').next().unwrap_or(file));
     file.ends_with(&format!("/{name}.rs"))
         || file.ends_with(&format!("/{name}/mod.rs"))
@@ -70,7 +70,7 @@ fn visit_statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
     let tokens: Vec<TokenTree> = tokens.into_iter().collect();
     for statement in tokens.split_inclusive(|token| is_punct(token, ';') || is_block(token)) {
         let is_test = attributes(statement).any(|it| it == "[cfg(test)]" || it == "[test]");
-        if is_test || after(statement, "thread_local").is_some() {
+        if is_test || after_word(statement, "thread_local").is_some() {
             continue;
         }
         visit(statement);
@@ -83,7 +83,7 @@ fn visit_statements(tokens: TokenStream, visit: &mut impl FnMut(&[TokenTree])) {
 }
 
 /// Returns the tokens after a keyword. The lifetime `'static` is not one.
-fn after<'a>(tokens: &'a [TokenTree], keyword: &str) -> Option<&'a [TokenTree]> {
+fn after_word<'a>(tokens: &'a [TokenTree], keyword: &str) -> Option<&'a [TokenTree]> {
     let is_at = |&index: &usize| {
         is_word(&tokens[index], keyword) && (index == 0 || !is_punct(&tokens[index - 1], '\''))
     };
@@ -97,7 +97,7 @@ fn is_word(token: &TokenTree, word: &str) -> bool {
 /// Returns [`MUTABLE_TYPES`], and the crate's types that contain one of them.
 fn mutable_types<'a>(statements: impl Iterator<Item = &'a [TokenTree]>) -> BTreeSet<String> {
     let definition = |tokens| {
-        ["struct", "enum", "type"].iter().find_map(|word| after(tokens, word))?.split_first()
+        ["struct", "enum", "type"].iter().find_map(|word| after_word(tokens, word))?.split_first()
     };
     let definitions: Vec<_> = statements.filter_map(definition).collect();
     let mut mutable = BTreeSet::from(MUTABLE_TYPES.map(str::to_owned));
@@ -121,19 +121,19 @@ fn is_mutable(tokens: &[TokenTree], mutable: &BTreeSet<String>) -> bool {
     })
 }
 
-/// Returns a warning if the statement declares a mutable static.
-fn shared_static<'a>(
+fn lint_static<'a>(
     statement: &'a [TokenTree],
     mutable: &BTreeSet<String>,
 ) -> Option<(&'a TokenTree, String)> {
-    let declaration = after(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
+    let declaration =
+        after_word(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
     let colon = declaration.iter().position(|token| is_punct(token, ':'))?;
     let (head, kind) = declaration.split_at(colon);
     let name = head.last()?;
-    if after(head, "mut").is_none() && !is_mutable(kind, mutable) {
+    if after_word(head, "mut").is_none() && !is_mutable(kind, mutable) {
         return None;
     }
-    let is_per_run = after(head, "ref").is_some() || after(kind, "LazyLock").is_some();
+    let is_per_run = after_word(head, "ref").is_some() || after_word(kind, "LazyLock").is_some();
     let harm = match is_per_run {
         true => "all servers share it, and it survives their crashes",
         false => "all servers and all runs share it, so a seed may not repeat its run",
@@ -143,8 +143,8 @@ fn shared_static<'a>(
 }
 
 /// Describes `let _ = mutex.lock();`. The compiler rejects this only for the real std's guards.
-fn dropped_guard(statement: &[TokenTree]) -> Option<(&TokenTree, String)> {
-    let [pattern, _equals, value @ .., _semicolon] = after(statement, "let")? else {
+fn lint_dropped_guard(statement: &[TokenTree]) -> Option<(&TokenTree, String)> {
+    let [pattern, _equals, value @ .., _semicolon] = after_word(statement, "let")? else {
         return None;
     };
     let value = match value {

@@ -4,12 +4,12 @@ use std::fs;
 
 use super::*;
 
-const WORKSPACE: &str = "[workspace.dependencies]
+const ROOT_MANIFEST: &str = "[workspace.dependencies]
 labstd.path = 'kit/labstd'
 rand = { package = 'labstd-rand', path = 'kit/labstd/rand' }
 real-rand = { package = 'rand', version = '0.10' }";
 
-const IMPORT: &str =
+const LIB_RS: &str =
     "//! A lab.\n#[allow(unused_imports)]\n#[macro_use]\nextern crate labstd as std;\n";
 
 /// Lints a package `kv` with these dependencies and files.
@@ -18,7 +18,7 @@ fn lint(dependencies: &str, files: &[(&str, &str)]) -> Slips {
     let root = folder.path().canonicalize().expect("the folder exists");
     let manifest = format!("[dependencies]\n{dependencies}");
     for (name, text) in
-        [("../Cargo.toml", WORKSPACE), ("Cargo.toml", &manifest)].iter().chain(files)
+        [("../Cargo.toml", ROOT_MANIFEST), ("Cargo.toml", &manifest)].iter().chain(files)
     {
         let file = root.join("kv").join(name);
         fs::create_dir_all(file.parent().expect("it has a folder")).expect("there is room");
@@ -28,7 +28,7 @@ fn lint(dependencies: &str, files: &[(&str, &str)]) -> Slips {
 }
 
 /// Returns the line number and the item from each warning about `server.rs`.
-fn uses(dependencies: &str, root: &str, server: &str) -> Vec<String> {
+fn flagged(dependencies: &str, root: &str, server: &str) -> Vec<String> {
     let found = lint(dependencies, &[("src/lib.rs", root), ("src/server.rs", server)]).of_machine;
     let item = |warning: &String| {
         Some(warning.strip_prefix("kv/src/server.rs:")?.split_once(',')?.0.to_owned())
@@ -51,7 +51,7 @@ fn a_missing_labstd_import_is_reported_once() {
         lint("", &files).of_machine,
         [format!("{start}, and the dependency labstd to kv/Cargo.toml")]
     );
-    assert!(uses("", IMPORT, server).is_empty());
+    assert!(flagged("", LIB_RS, server).is_empty());
     assert!(lint("replica.git = 'kit'", &files).of_machine.is_empty());
 }
 
@@ -73,7 +73,7 @@ fn an_item_is_found_under_any_name() {
         ("use std::sync::*;", "1 uses the real std::sync::*"),
         ("thread_local!(static A: u8 = 0);", "1 uses the real thread_local"),
     ] {
-        assert_eq!(uses("", "", server), [expected]);
+        assert_eq!(flagged("", "", server), [expected]);
     }
 }
 
@@ -81,7 +81,7 @@ fn an_item_is_found_under_any_name() {
 fn thread_local_needs_macro_use() {
     let server = "use std::sync::Mutex;\nthread_local!(static A: u8 = 0);";
     let root = "#[macro_use] extern crate log;\nextern crate labstd as std;";
-    assert_eq!(uses("", root, server), ["2 uses the real thread_local"]);
+    assert_eq!(flagged("", root, server), ["2 uses the real thread_local"]);
 }
 
 #[test]
@@ -89,26 +89,28 @@ fn code_that_uses_labrt_needs_no_labstd_import() {
     let server = "//! std::sync::Mutex\nuse labrt::{sync::Mutex, thread};\nuse rand::RngExt;\n\
                   use std::sync::{Arc, atomic::AtomicBool};\nlabrt::thread_local!(static A: u8 = 0);\n\
                   fn f() { let _ = \"std::sync::Mutex\"; thread::sleep(std::time::Duration::ZERO) }";
-    assert!(uses("rand = '0.10'", "", server).is_empty());
-    assert!(uses("", "", "#![allow(clippy::disallowed_types)]\nuse std::sync::Mutex;").is_empty());
+    assert!(flagged("rand = '0.10'", "", server).is_empty());
+    assert!(
+        flagged("", "", "#![allow(clippy::disallowed_types)]\nuse std::sync::Mutex;").is_empty()
+    );
 }
 
 #[test]
 fn a_real_crate_is_reported_but_its_facade_is_not() {
     let server = "fn f() { rand::random_range(1..7); }";
-    assert!(uses("rand.workspace = true", IMPORT, server).is_empty());
-    assert!(uses("rand = { package = 'labstd-rand', git = 'kit' }", IMPORT, server).is_empty());
-    assert_eq!(uses("rand = '0.9'", IMPORT, server), ["1 uses the real rand::random_range"]);
+    assert!(flagged("rand.workspace = true", LIB_RS, server).is_empty());
+    assert!(flagged("rand = { package = 'labstd-rand', git = 'kit' }", LIB_RS, server).is_empty());
+    assert_eq!(flagged("rand = '0.9'", LIB_RS, server), ["1 uses the real rand::random_range"]);
     let renamed = "use real_rand::prelude::*;";
     assert_eq!(
-        uses("real-rand.workspace = true", IMPORT, renamed),
+        flagged("real-rand.workspace = true", LIB_RS, renamed),
         ["1 uses the real real_rand::prelude::*"]
     );
 }
 
 #[test]
 fn each_real_crate_has_its_remedy() {
-    let root = format!("{IMPORT}use crossbeam_channel::bounded;\nuse tokio::spawn;");
+    let root = format!("{LIB_RS}use crossbeam_channel::bounded;\nuse tokio::spawn;");
     let found = lint("crossbeam-channel = '0.5'\ntokio = '1'", &[("src/lib.rs", &root)]).of_machine;
     let [channel, tokio] = &found[..] else { panic!("{found:?}") };
     assert!(
@@ -129,7 +131,7 @@ fn only_the_running_binary_needs_the_labstd_import() {
     ];
     assert!(lint("", &others).of_machine.is_empty());
     for root in ["tests/my_tests.rs", "tests/my-tests/main.rs"] {
-        let found = lint("", &[("src/lib.rs", IMPORT), (root, sleeps)]).of_machine.concat();
+        let found = lint("", &[("src/lib.rs", LIB_RS), (root, sleeps)]).of_machine.concat();
         assert!(found.contains(&format!("as std;` to kv/{root}")), "{found}");
     }
 }

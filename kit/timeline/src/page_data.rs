@@ -69,7 +69,6 @@ pub(crate) struct PageData {
 }
 
 impl PageData {
-    /// Reads the files of a bundle.
     pub(crate) fn read(folder: &Path) -> io::Result<PageData> {
         let mut data = PageData { clients_bit: CLIENTS_BIT, ..PageData::default() };
         data.bundle = data.read_json(folder, FACTS)?;
@@ -189,7 +188,7 @@ impl PageData {
             }
         }
         self.missing.extend(excerpt.omission_notes());
-        self.whole_from = excerpt.from;
+        self.whole_from = excerpt.complete_from;
         self.whole_until = excerpt.until;
         let (mut kinds, mut sites) = (Interner::default(), Interner::default());
         let mut calls = Calls::default();
@@ -203,7 +202,7 @@ impl PageData {
                             event.fields["call"] = index.into();
                         }
                         _ if Calls::knows(&event.kind) => continue,
-                        _ if event.kind == "state" => states.keep_changes(&mut event),
+                        _ if event.kind == "state" => states.replace_with_diff(&mut event),
                         _ => {}
                     }
                     if let Some(Value::String(text)) = event.fields.get_mut("text") {
@@ -254,7 +253,6 @@ fn lines_of(file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
     file.split(b'\n').map(|line| Ok(String::from_utf8_lossy(&line?).into_owned()))
 }
 
-/// Returns the error of a read with the path of the file.
 fn read_error(folder: &Path, name: &str, error: &io::Error) -> io::Error {
     let path = folder.join(name);
     io::Error::new(error.kind(), format!("{}: cannot be read: {error}", path.display()))

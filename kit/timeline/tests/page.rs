@@ -5,8 +5,7 @@ use std::path::Path;
 
 use serde_json::{Value, json};
 
-/// Writes a bundle, and returns the data on its page.
-fn data(files: &[(&str, &str)]) -> Value {
+fn data_for(files: &[(&str, &str)]) -> Value {
     let folder = tempfile::tempdir().expect("the system can create a folder");
     for (name, text) in files {
         fs::write(folder.path().join(name), text).expect("the write succeeds");
@@ -34,7 +33,7 @@ fn events_are_packed() {
 {"t":7,"thread":2,"server":null,"kind":"commit","index":8,"term":3,"site":"a.rs:1"}
 "#;
     let log = "000001 TRCE S1 calls\n000002 VOTE S1 votes\n";
-    let data = data(&[BUNDLE, ("servers.txt", ""), ("log.txt", log), ("trace.jsonl", trace)]);
+    let data = data_for(&[BUNDLE, ("servers.txt", ""), ("log.txt", log), ("trace.jsonl", trace)]);
     assert_eq!(data["kinds"], json!([["commit", "index", "term"]]));
     assert_eq!(data["events"], json!([[5, 2, 1, 0, 0, 7, 3], [7, 2, null, 0, 0, 8, 3]]));
     assert_eq!(data["threads"], json!({ "2": "a </script>" }));
@@ -44,7 +43,7 @@ fn events_are_packed() {
 
 #[test]
 fn the_page_says_what_is_missing() {
-    let missing = |files: &[(&str, &str)]| data(files)["missing"].clone();
+    let missing = |files: &[(&str, &str)]| data_for(files)["missing"].clone();
     let all = ["bundle.json", "servers.txt", "log.txt", "trace.jsonl"];
     assert_eq!(missing(&[]), json!(all.map(|name| format!("{name} is missing."))));
 
@@ -67,7 +66,7 @@ fn long_traces_keep_the_part_that_matters() {
         |t: usize| format!("{{\"t\":{t},\"thread\":0,\"server\":null,\"kind\":\"persist\"}}\n");
     let trace: String = (0..100_002).map(line).collect();
     let files = [BUNDLE, ("servers.txt", ""), ("log.txt", ""), ("trace.jsonl", &trace)];
-    let whole = data(&files);
+    let whole = data_for(&files);
     assert_eq!(whole["events"][0][0], 2);
     let expected = ["Before 0.000 s, the page has no messages."];
     assert_eq!(whole["missing"], json!(expected));
@@ -76,14 +75,14 @@ fn long_traces_keep_the_part_that_matters() {
     let operations = r#"[{"verdict":"ok","ret":0},{"verdict":"misfit","ret":100000}]"#;
     let trace = trace.replace("{\"t\":100001,", "{\"t\":1000100001,");
     let files = [&files[..3], &[("trace.jsonl", &trace), ("operations.json", operations)]].concat();
-    assert_eq!(data(&files)["events"][0][0], 1);
+    assert_eq!(data_for(&files)["events"][0][0], 1);
 }
 
 #[test]
 fn a_long_trace_keeps_the_steps_of_its_summary() {
     let line = |t: u64| format!("{{\"t\":{t},\"thread\":0,\"server\":null,\"kind\":\"kill\"}}\n");
     let trace: String = (0..100_000).chain([2_000_000_000]).map(line).collect();
-    let data = data(&[BUNDLE, ("trace.jsonl", &trace), ("story.json", r#"{"end":5}"#)]);
+    let data = data_for(&[BUNDLE, ("trace.jsonl", &trace), ("story.json", r#"{"end":5}"#)]);
     assert_eq!(data["events"][0][0], 0);
     assert_eq!(data["story"], json!({ "end": 5 }));
 }
@@ -98,7 +97,7 @@ fn a_long_trace_keeps_its_early_faults_and_names_what_it_lacks() {
     trace += &line(3, "commit").repeat(30_000);
     trace += &line(4, "persist").repeat(100_000);
     trace += &line(5, "cut");
-    let data = data(&[BUNDLE, ("servers.txt", ""), ("log.txt", ""), ("trace.jsonl", &trace)]);
+    let data = data_for(&[BUNDLE, ("servers.txt", ""), ("log.txt", ""), ("trace.jsonl", &trace)]);
     assert_eq!(data["kinds"], json!([["disconnect"], ["role"], ["persist"]]));
     let expected = [
         "Before 0.003 s, the page has no messages, no logs, no states.",
@@ -122,7 +121,7 @@ fn a_state_has_only_the_fields_that_change() {
         (1, "term=2"),
         (2, &long),
     ];
-    let data = data(&[BUNDLE, ("trace.jsonl", &states.map(line).concat())]);
+    let data = data_for(&[BUNDLE, ("trace.jsonl", &states.map(line).concat())]);
     let names = data["kinds"][0].as_array().unwrap();
     assert!(!names.contains(&json!("text")), "{names:?}");
     let index = 4 + names.iter().position(|name| name == "changes").unwrap();
@@ -144,12 +143,12 @@ fn the_last_states_are_split_into_fields() {
         [0, [["view.number", "5"], ["data", "{}"], ["name", "pb0"], ["alive", "true"]]],
         [1, [["alive", "false"], ["snapshot", "0"]]],
     ]);
-    assert_eq!(data(&[BUNDLE, ("servers.txt", servers)])["last_states"], expected);
+    assert_eq!(data_for(&[BUNDLE, ("servers.txt", servers)])["last_states"], expected);
 }
 
 /// Stored bundles and the programs of users depend on the layout of these files.
 #[test]
-fn facts_and_events_keep_their_bytes() {
+fn metadata_and_events_round_trip_exactly() {
     let test_json = r#"{
   "format": 1,
   "package": "raft",

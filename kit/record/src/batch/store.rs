@@ -48,7 +48,7 @@ pub fn save(
         stored.retain(|old| {
             let is_repeated =
                 repeated.is_some() && old.failed == 1 && old.failures.first() == repeated;
-            !(is_same_test(old) && (is_repeated || new.replaces_among(old, &history)))
+            !(is_same_test(old) && (is_repeated || new.replaces_given_history(old, &history)))
         });
         stored.push(new);
     }

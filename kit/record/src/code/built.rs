@@ -11,7 +11,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use super::{entries, hash_of, modified};
+use super::{dir_entries, hash_of, modified_time};
 
 /// The source changes that a binary does not include.
 #[derive(Debug, Default, PartialEq)]
@@ -25,21 +25,23 @@ pub struct Changes {
 /// Compares a test binary with the labs in these folders of the workspace at `root`.
 pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     let own = binary.with_extension("d");
-    let mut lists = vec![own.clone()];
-    lists.extend(binary.parent().into_iter().flat_map(|built| dep_info_files(built, labs)));
-    lists.sort_by_cached_key(|list| std::cmp::Reverse(modified(list)));
+    let mut dep_infos = vec![own.clone()];
+    dep_infos.extend(binary.parent().into_iter().flat_map(|built| dep_info_files(built, labs)));
+    dep_infos.sort_by_cached_key(|dep_info| std::cmp::Reverse(modified_time(dep_info)));
     let mut changes = Changes::default();
     // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
-    for list in &lists {
-        let (Some(read), Ok(text)) = (modified(list), fs::read_to_string(list)) else { continue };
+    for dep_info in &dep_infos {
+        let (Some(read), Ok(text)) = (modified_time(dep_info), fs::read_to_string(dep_info)) else {
+            continue;
+        };
         let names = text.lines().filter(|line| !line.starts_with('#'));
         let names = names.filter_map(|line| line.strip_suffix(':'));
         let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
-        let changed = changed_since(list, read, &sources);
-        if sources.iter().any(|source| modified(source).is_none_or(|time| time > read)) {
+        let changed = changed_since(dep_info, read, &sources);
+        if sources.iter().any(|source| modified_time(source).is_none_or(|time| time > read)) {
             // A list begins with the crate's root. An older build may list a file that is gone.
-            let is_superseded = *list != own && in_newer_build.contains(&sources[0]);
+            let is_superseded = *dep_info != own && in_newer_build.contains(&sources[0]);
             let has_edit = changed.iter().any(|source| !in_newer_build.contains(source));
             changes.is_edited |= has_edit && !is_superseded;
         } else {
@@ -57,13 +59,13 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
 }
 
 /// Returns the sources that may have changed since the compiler read them.
-fn changed_since(list: &Path, read: SystemTime, sources: &[PathBuf]) -> Vec<PathBuf> {
+fn changed_since(dep_info: &Path, read: SystemTime, sources: &[PathBuf]) -> Vec<PathBuf> {
     let hashes =
         Vec::from_iter(sources.iter().map(|it| hash_of(&fs::read(it).unwrap_or_default())));
-    let hash_file = list.with_extension("hashes");
+    let hash_file = dep_info.with_extension("hashes");
     let stored = serde_json::from_slice(&fs::read(&hash_file).unwrap_or_default()).ok();
     let stored: Option<(SystemTime, Vec<u64>)> = stored.filter(|(time, _)| *time == read);
-    let built = change_time(list);
+    let built = change_time(dep_info);
     let mut changed = Vec::new();
     for (at, source) in sources.iter().enumerate() {
         let is_changed = match &stored {
@@ -90,34 +92,34 @@ fn change_time(file: &Path) -> Option<(i64, i64)> {
 /// Falls back to the modification time, unless that is in the future.
 #[cfg(not(unix))]
 fn change_time(file: &Path) -> Option<SystemTime> {
-    modified(file).filter(|time| *time <= SystemTime::now())
+    modified_time(file).filter(|time| *time <= SystemTime::now())
 }
 
 /// Returns the `NAME-HASH.d` file of each library and binary built from these labs. Cargo keeps all
 /// outputs in `deps`, or in its newer layout each in `PACKAGE/HASH/out`.
 fn dep_info_files(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
-    let mut files = entries(built);
+    let mut files = dir_entries(built);
     // The prefix and suffix of each crate's output file.
     let mut outputs = BTreeMap::new();
     let crate_name = |name: &std::ffi::OsStr| name.to_string_lossy().replace('-', "_");
     for lab in labs {
         let package = lab.file_name().unwrap_or_default();
         if built.ends_with("out") {
-            for unit in entries(&built.join("../../..").join(package)) {
-                files.extend(entries(&unit.join("out")));
+            for unit in dir_entries(&built.join("../../..").join(package)) {
+                files.extend(dir_entries(&unit.join("out")));
             }
         }
-        for binary in entries(&lab.join("src/bin")) {
+        for binary in dir_entries(&lab.join("src/bin")) {
             let name = crate_name(binary.file_stem().unwrap_or_default());
             outputs.insert(name, ("", std::env::consts::EXE_SUFFIX));
         }
         outputs.insert(crate_name(package), ("lib", ".rlib"));
     }
-    // An editor's check of the code leaves a list too, but no output.
-    let has_output = |list: &Path| {
-        let unit = list.file_name()?.to_str()?.strip_suffix(".d")?;
+    // `cargo check` also writes a dep-info file, but no library or binary.
+    let has_output = |dep_info: &Path| {
+        let unit = dep_info.file_name()?.to_str()?.strip_suffix(".d")?;
         let (start, end) = outputs.get(unit.rsplit_once('-')?.0)?;
-        Some(list.with_file_name(format!("{start}{unit}{end}")).exists())
+        Some(dep_info.with_file_name(format!("{start}{unit}{end}")).exists())
     };
     files.retain(|file| has_output(file) == Some(true));
     files
@@ -127,7 +129,7 @@ fn dep_info_files(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
 mod tests {
     use super::*;
 
-    /// Writes a file with this time, after all earlier ones.
+    /// Sleeps first, so that each write gets a later ctime.
     fn write(path: &Path, text: &str, seconds: u64) {
         std::thread::sleep(Duration::from_millis(20));
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -142,8 +144,8 @@ mod tests {
         let root = folder.path();
         write(&root.join("lib.rs"), "mod new;", 20);
         write(&root.join("new.rs"), "fn moved() {}", 20);
-        for (seconds, list) in [(10, "lib.rs:\nold.rs:\n"), (30, "lib.rs:\nnew.rs:\n")] {
-            write(&root.join(format!("raft-{seconds}.d")), list, seconds);
+        for (seconds, dep_info) in [(10, "lib.rs:\nold.rs:\n"), (30, "lib.rs:\nnew.rs:\n")] {
+            write(&root.join(format!("raft-{seconds}.d")), dep_info, seconds);
             write(&root.join(format!("libraft-{seconds}.rlib")), "", seconds);
         }
         let check = || check(&root.join("kv-1"), root, &[root.join("raft")]);
@@ -179,7 +181,7 @@ mod tests {
                 }
                 write(&source, "backup", 5);
                 assert_eq!(check().missed, std::slice::from_ref(&source));
-                assert!(modified(&source) > modified(&outputs.join("my_raft-1.d")));
+                assert!(modified_time(&source) > modified_time(&outputs.join("my_raft-1.d")));
             }
             write(&source, "from the future", 1 << 33);
             build(40);

@@ -9,8 +9,7 @@ const MAX_BYTES_PER_TOPIC: usize = 1 << 20;
 #[derive(Debug, Default)]
 pub struct Outline {
     bytes: [usize; TOPICS.len()],
-    /// For each topic, the time of the first event that did not fit.
-    full_at: [Option<u64>; TOPICS.len()],
+    overflow_times: [Option<u64>; TOPICS.len()],
 }
 
 impl Outline {
@@ -19,9 +18,9 @@ impl Outline {
         let Some(topic) = topic(kind) else { return false };
         self.bytes[topic] += bytes;
         if self.bytes[topic] > MAX_BYTES_PER_TOPIC {
-            self.full_at[topic].get_or_insert(t);
+            self.overflow_times[topic].get_or_insert(t);
         }
-        self.full_at[topic].is_none()
+        self.overflow_times[topic].is_none()
     }
 
     /// Returns whether the events of this kind remain if the trace is cut at the time `until`.
@@ -35,7 +34,7 @@ impl Outline {
     }
 
     fn is_complete(&self, topic: usize, until: u64) -> bool {
-        self.full_at[topic].is_none_or(|t| t >= until)
+        self.overflow_times[topic].is_none_or(|t| t >= until)
     }
 }
 
