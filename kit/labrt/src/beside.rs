@@ -37,8 +37,8 @@ pub(crate) enum Mode {
 thread_local! {
     static MODE: Cell<Mode> = const { Cell::new(Mode::Ordinary) };
 
-    /// The simulation that this OS thread has started last, unless a real run has followed it.
-    pub(crate) static LATEST_RUN: Cell<Option<u32>> = const { Cell::new(None) };
+    /// The simulation that this OS thread started last; `None` if a real-mode run came after it.
+    pub(crate) static LAST_SIM_ID: Cell<Option<u32>> = const { Cell::new(None) };
 }
 
 #[inline]
@@ -49,9 +49,9 @@ pub(crate) fn mode() -> Mode {
 
 /// A guard that restores the previous mode, unless the code has become ordinary meanwhile.
 #[derive(Debug)]
-pub(crate) struct Entered(Mode);
+pub(crate) struct ModeGuard(Mode);
 
-impl Drop for Entered {
+impl Drop for ModeGuard {
     fn drop(&mut self) {
         if !matches!(mode(), Mode::Ordinary) {
             MODE.set(self.0);
@@ -60,8 +60,8 @@ impl Drop for Entered {
 }
 
 /// Enters watcher mode, unless the caller is already in a view.
-pub(crate) fn enter_watcher() -> Option<Entered> {
-    view_time().is_none().then(|| Entered(MODE.replace(Mode::Watcher)))
+pub(crate) fn enter_watcher() -> Option<ModeGuard> {
+    frozen_time().is_none().then(|| ModeGuard(MODE.replace(Mode::Watcher)))
 }
 
 /// Runs code that only a recorded run executes, such as a second serialization of a message. Its
@@ -73,14 +73,14 @@ pub fn without_side_effects<R>(work: impl FnOnce() -> R) -> R {
 }
 
 /// Enters view mode, with the clock frozen at `time`.
-pub(crate) fn enter_view(time: Duration) -> Entered {
-    let run = sim::current().map(Sim::id).or(viewed_run()).or(LATEST_RUN.get());
-    Entered(MODE.replace(Mode::View { time, run, is_replay: crate::replaying() }))
+pub(crate) fn enter_peek(time: Duration) -> ModeGuard {
+    let run = sim::current().map(Sim::id).or(peeked_sim_id()).or(LAST_SIM_ID.get());
+    ModeGuard(MODE.replace(Mode::View { time, run, is_replay: crate::replaying() }))
 }
 
 /// Returns the frozen time, if the caller is in a view.
 #[inline]
-pub(crate) fn view_time() -> Option<Duration> {
+pub(crate) fn frozen_time() -> Option<Duration> {
     match mode() {
         Mode::View { time, .. } => Some(time),
         _ => None,
@@ -88,7 +88,7 @@ pub(crate) fn view_time() -> Option<Duration> {
 }
 
 /// Returns the id of the simulation that the caller's view inspects.
-pub(crate) fn viewed_run() -> Option<u32> {
+pub(crate) fn peeked_sim_id() -> Option<u32> {
     match mode() {
         Mode::View { run, .. } => run,
         _ => None,
@@ -100,9 +100,9 @@ pub(crate) fn leave() {
     MODE.set(Mode::Ordinary);
 }
 
-/// Notes that the caller changes something that other threads can see.
+/// Called before a side effect that other threads can observe.
 #[inline]
-pub(crate) fn note_change() {
+pub(crate) fn note_side_effect() {
     if matches!(mode(), Mode::Line(_))
         && let Some(sim) = sim::current()
     {
@@ -115,7 +115,7 @@ pub(crate) fn note_change() {
 #[derive(Debug)]
 #[must_use = "the line ends when this is dropped"]
 pub struct Line {
-    _entered: Option<Entered>,
+    _entered: Option<ModeGuard>,
 }
 
 impl Line {
@@ -125,13 +125,13 @@ impl Line {
         let site = Location::caller();
         let is_new =
             matches!(mode(), Mode::Ordinary) && sim::current().is_some_and(Sim::begin_log_line);
-        Line { _entered: is_new.then(|| Entered(MODE.replace(Mode::Line(site)))) }
+        Line { _entered: is_new.then(|| ModeGuard(MODE.replace(Mode::Line(site)))) }
     }
 }
 
 /// Returns the cell that receives a warning about the run's first log statement with side effects.
 pub fn first_change() -> Arc<OnceLock<String>> {
-    sim::current().map(Sim::first_change).unwrap_or_default()
+    sim::current().map(Sim::side_effect_warning).unwrap_or_default()
 }
 
 static PRINTS_REPLAYED_LOGS: AtomicBool = AtomicBool::new(false);

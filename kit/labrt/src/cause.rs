@@ -27,7 +27,7 @@ pub enum Cause {
     Own(Arc<dyn Any + Send + Sync>),
 }
 
-/// A thread that waited when its run failed.
+/// A thread that was blocked when its run failed.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Waiter {
@@ -39,7 +39,7 @@ pub struct Waiter {
     pub text: String,
     /// Where the thread waits, as `file:line`.
     pub place: String,
-    /// The source file that has started the thread, if it is known.
+    /// The source file that spawned the thread, if known.
     #[doc(hidden)]
     pub started_in: Option<&'static str>,
 }

@@ -1,4 +1,4 @@
-//! Forks a run: reseeds it at a given time, so that it diverges from the original run there.
+//! Reseeds a simulation at a given time (a *fork*), so that it diverges from the original run.
 //!
 //! A fork reseeds all of the simulator's random generators. Values sampled before it stay, such as
 //! the length of a sleep in progress. `lab explain` uses forks to find shorter runs, and the moment
@@ -25,10 +25,10 @@ use std::time::Duration;
 pub use crate::backtrace::skip_callers;
 use crate::sim;
 
-/// Sets the forks of this run, each with its time and its seed. A fork takes effect at the first
-/// switch of threads after its time. In real mode this has no effect.
+/// Sets this run's forks, as pairs of time and seed. A fork takes effect at the first context
+/// switch after its time. In real mode this has no effect.
 pub fn set(forks: &[(Duration, u64)]) {
     if let Some(sim) = sim::current() {
-        sim.set_forks(forks.iter().map(|&(at, seed)| (sim::nanos(at), seed)).collect());
+        sim.set_reseed_points(forks.iter().map(|&(at, seed)| (sim::nanos(at), seed)).collect());
     }
 }

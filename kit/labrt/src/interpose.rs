@@ -20,8 +20,8 @@ use crate::beside;
 use crate::sim::{self, Sim};
 
 thread_local! {
-    /// False while another OS thread may use or free the simulation of this one.
-    static HAS_TURN: Cell<bool> = const { Cell::new(true) };
+    /// False while a different OS thread may use or free this thread's simulation.
+    static MAY_ACCESS_SIM: Cell<bool> = const { Cell::new(true) };
 
     /// The virtual time that a hook has last returned on this OS thread.
     static LAST_CLOCK_READING: Cell<Option<Duration>> = const { Cell::new(None) };
@@ -45,8 +45,8 @@ pub fn outside<R>(work: impl FnOnce() -> R) -> R {
 
 /// Sets whether the calling OS thread may access its simulation. This is needed because locks and
 /// allocators read the clock even while their thread waits for its turn.
-pub(crate) fn set_turn(has_turn: bool) {
-    HAS_TURN.set(has_turn);
+pub(crate) fn set_sim_access(has_turn: bool) {
+    MAY_ACCESS_SIM.set(has_turn);
 }
 
 /// Makes std generate this OS thread's hash keys now. It does so only once, and would get the
@@ -57,9 +57,9 @@ pub(crate) fn init_hash_keys() {
     }
 }
 
-/// Returns the start of the run on std's clock, if a hook gives the caller the run's time.
+/// Returns the run's start as a std `Instant`, if the hooks give the caller virtual time.
 pub(crate) fn start_of_run() -> Option<std::time::Instant> {
-    if !cfg!(feature = "hooks") || (sim::current().is_none() && beside::view_time().is_none()) {
+    if !cfg!(feature = "hooks") || (sim::current().is_none() && beside::frozen_time().is_none()) {
         return None;
     }
     LAST_CLOCK_READING.set(None);

@@ -1,4 +1,4 @@
-//! Observers of a run in virtual time.
+//! Callbacks that record a simulation's events and report when it is stuck.
 
 use std::fmt;
 

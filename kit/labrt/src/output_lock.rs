@@ -18,7 +18,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// The simulation's side, which sends requests. Each request carries its reply channel.
 pub(crate) struct OutputLockProbe(Sender<Sender<()>>);
 
-/// The side of the thread that started the simulation.
+/// Answers the probe, on the thread that started the simulation.
 pub(crate) struct ProbeResponder(Receiver<Sender<()>>);
 
 pub(crate) fn probe() -> (OutputLockProbe, ProbeResponder) {

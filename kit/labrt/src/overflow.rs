@@ -1,11 +1,9 @@
 //! Detects and reports stack overflows of simulated threads.
 //!
-//! std's handler of faults only knows the stacks of std's own threads. Without a
-//! handler of our own, a stack overflow in a coroutine would end the process
-//! without any message. Our handler prints the name of the thread and leaves the
-//! rest of the report to the watchdog, because such a handler may do very little.
-//! Above all, our handler must not allocate: an endless recursion often overflows
-//! inside the allocator, whose lock then stays locked.
+//! std's fault handler only knows the stacks of std's threads, so an overflow in a coroutine would
+//! kill the process without a message. Our handler prints the thread's name and leaves the rest of
+//! the report to the watchdog, because little is safe in a signal handler. Above all, it must not
+//! allocate: infinite recursion often overflows inside the allocator, with its lock held.
 
 pub(crate) mod report;
 
@@ -15,9 +13,8 @@ use std::time::Duration;
 use crate::{platform, sim};
 use report::LineBuffer;
 
-/// How long the watchdog may take to report an overflow. The thread that
-/// overflowed may hold a lock that the watchdog needs. Without this limit
-/// the process would then hang.
+/// How long the watchdog may take to report an overflow. Without a limit, the process would hang if
+/// the overflowed thread holds a lock that the watchdog needs.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Installs the handler, once per process.

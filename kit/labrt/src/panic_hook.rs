@@ -32,8 +32,7 @@ pub fn catch_panic<R>(compute: impl FnOnce() -> R) -> Result<R, String> {
     result.map_err(|payload| payload_text(&*payload))
 }
 
-/// Installs our panic hook, once per process. After a panic our hook runs
-/// first, and then calls the previous hook.
+/// Installs our panic hook, once per process. It chains to the previous hook.
 pub(crate) fn install() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {
@@ -81,7 +80,7 @@ fn record_panic(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
     let is_check = matches!(cause, Cause::Own(_));
     match sim::current() {
         Some(sim) => {
-            let is_reported = sim.is_observed() && (is_check || !wants_backtrace);
+            let is_reported = sim.has_observer() && (is_check || !wants_backtrace);
             let is_quiet = is_todo || sim.is_replay() || is_reported;
             let thread = sim.describe_current().unwrap_or_else(|| "the simulator itself".into());
             let seconds = Duration::from_nanos(sim.try_now().unwrap_or(0)).as_secs_f64();

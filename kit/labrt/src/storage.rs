@@ -169,10 +169,10 @@ impl Persister {
     #[track_caller]
     pub fn raft_state(&self) -> Bytes {
         steps::notify_watcher(What::Load(Location::caller()));
-        self.joined_state()
+        self.head_and_log()
     }
 
-    fn joined_state(&self) -> Bytes {
+    fn head_and_log(&self) -> Bytes {
         let saved = self.saved.lock();
         [&saved.head[..], &saved.log].concat().into()
     }

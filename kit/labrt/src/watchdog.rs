@@ -57,12 +57,12 @@ enum StuckKind {
 
 impl StuckKind {
     fn describe(self, limit: Duration, remedy: &str) -> String {
-        const EFFECT: &str = "which stops all simulated threads";
+        const CONSEQUENCE_TEXT: &str = "which stops all simulated threads";
         match self {
-            StuckKind::Sleeping => format!("sleeps in real time, {EFFECT}: {remedy}"),
+            StuckKind::Sleeping => format!("sleeps in real time, {CONSEQUENCE_TEXT}: {remedy}"),
             StuckKind::Blocked => format!(
                 "has been blocked in the kernel for {limit:?} by a real sleep, lock, receive or \
-                 read, {EFFECT}: {remedy}"
+                 read, {CONSEQUENCE_TEXT}: {remedy}"
             ),
             StuckKind::Computing => format!(
                 "is computing in a loop without any lock, channel, sleep or clock of the \
@@ -89,19 +89,19 @@ static HEARTBEATS: Mutex<Vec<Weak<Heartbeat>>> = Mutex::new(Vec::new());
 
 /// Starts to watch the simulation that the calling OS thread is about to run.
 pub(crate) fn watch(
-    test: &str,
+    test_name: &str,
     config: &Config,
     replay: bool,
     on_stuck: Option<OnStuck>,
 ) -> Arc<Heartbeat> {
-    static START: Once = Once::new();
-    START.call_once(|| {
+    static SPAWN_WATCHDOG: Once = Once::new();
+    SPAWN_WATCHDOG.call_once(|| {
         std::thread::Builder::new()
             .name("watchdog".into())
             .spawn(watchdog_loop)
             .expect("the operating system can start a thread");
     });
-    let heartbeat = Arc::new(Heartbeat::new(test, config, replay, on_stuck));
+    let heartbeat = Arc::new(Heartbeat::new(test_name, config, replay, on_stuck));
     HEARTBEATS.lock().push(Arc::downgrade(&heartbeat));
     heartbeat
 }
@@ -116,7 +116,7 @@ pub fn describe_waiting_threads() -> Vec<String> {
         let Snapshot { activity, frames, .. } = platform::snapshot(thread, false);
         Some(WaitingThread {
             activity,
-            line: backtrace::waiting_line(&backtrace::filter_frames(&frames))?,
+            line: backtrace::blocked_source_line(&backtrace::filter_frames(&frames))?,
         })
     });
     hang_report::describe(&Vec::from_iter(threads))
@@ -126,11 +126,11 @@ pub fn describe_waiting_threads() -> Vec<String> {
 struct LastBeat {
     beats: u64,
     thread: OsThread,
-    since: Instant,
-    cpu: Duration,
+    seen_at: Instant,
+    cpu_time: Duration,
     /// Counts the checks since then that found the thread blocked in the kernel. On a busy machine
     /// a thread may get no CPU for a long time, but most checks then find it runnable.
-    waits: HitCounter,
+    blocked_checks: HitCounter,
 }
 
 /// Counts the checks in which a condition held.
@@ -164,9 +164,9 @@ impl LastBeat {
         LastBeat {
             beats: heartbeat.beats.load(Relaxed),
             thread,
-            since: Instant::now(),
-            cpu: thread.cpu_time(),
-            waits: HitCounter::default(),
+            seen_at: Instant::now(),
+            cpu_time: thread.cpu_time(),
+            blocked_checks: HitCounter::default(),
         }
     }
 }
@@ -201,7 +201,7 @@ fn watchdog_loop() {
                 *last = LastBeat::new(heartbeat);
                 continue;
             }
-            last.waits.count(last.thread.is_waiting() == Some(true));
+            last.blocked_checks.count(last.thread.is_waiting() == Some(true));
             if let Some(kind) = detect_stuck(last, heartbeat.stuck_after) {
                 report_stuck(heartbeat, kind);
             }
@@ -211,11 +211,11 @@ fn watchdog_loop() {
 
 /// Returns how a simulation is stuck, or `None` if it is not stuck.
 fn detect_stuck(last: &LastBeat, stuck_after: Duration) -> Option<StuckKind> {
-    if last.since.elapsed() < stuck_after {
+    if last.seen_at.elapsed() < stuck_after {
         return None;
     }
-    let used = last.thread.cpu_time().saturating_sub(last.cpu);
-    if last.waits.hits * 10 >= last.waits.checks * 9 && used < stuck_after / 10 {
+    let used = last.thread.cpu_time().saturating_sub(last.cpu_time);
+    if last.blocked_checks.hits * 10 >= last.blocked_checks.checks * 9 && used < stuck_after / 10 {
         Some(StuckKind::Blocked)
     } else if used >= stuck_after {
         Some(StuckKind::Computing)
@@ -228,7 +228,7 @@ fn detect_stuck(last: &LastBeat, stuck_after: Duration) -> Option<StuckKind> {
 /// the observer reports the failure.
 fn report_stuck(heartbeat: &Heartbeat, kind: StuckKind) {
     let on_stuck = stop_watching(heartbeat);
-    let Heartbeat { test, seed, replay_vars, stuck_after, .. } = heartbeat;
+    let Heartbeat { test_name, seed, replay_vars, stuck_after, .. } = heartbeat;
     let Snapshot { description, thread, time, frames, .. } = snapshot_with_line(heartbeat, kind);
     let library = frame_owner::called_library(&frames);
     let frames = backtrace::filter_frames(&frames);
@@ -236,7 +236,7 @@ fn report_stuck(heartbeat: &Heartbeat, kind: StuckKind) {
     let message = format!("stuck: the thread {}", kind.describe(*stuck_after, &remedy));
     let call = library.map(|name| format!(", in a call of the crate {name}")).unwrap_or_default();
     if on_stuck.is_none() && !heartbeat.replay {
-        let command = format!("cargo test {test} -- --exact --nocapture");
+        let command = format!("cargo test {test_name} -- --exact --nocapture");
         let replay = Shell::HERE.line(replay_vars.split(' '), &command);
         printing::to_stderr(format!(
             "\n{message}\nthe stuck thread is {description}{call}; its backtrace:\n{frames}\
@@ -275,11 +275,9 @@ fn abort_with(
         report(Run { notes, backtraces: vec![backtrace], ..Run::failed(failure) });
         std::process::abort();
     };
-    // Call the observer on another thread, so that the watchdog keeps
-    // watching meanwhile. The observer may repeat the run, and a run gets
-    // the name of the thread that starts it. So the new thread gets the
-    // name of the test.
-    let reporter = std::thread::Builder::new().name(heartbeat.test.clone());
+    // Use a new thread, so that the watchdog keeps running. Name it after the test, because the
+    // observer may replay the run, and a run takes the name of the thread that starts it.
+    let reporter = std::thread::Builder::new().name(heartbeat.test_name.clone());
     reporter.spawn(report_and_abort).expect("the operating system can start a thread");
 }
 

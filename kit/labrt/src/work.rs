@@ -1,4 +1,4 @@
-//! The cost of saved and sent bytes in virtual time.
+//! Charges virtual time for the bytes that servers persist and send, and limits their rate.
 //!
 //! Suppose that a server saves its whole log for each request. On a real machine it gets
 //! slower as its log grows, so its clients make fewer calls. If saves were free, the clients
@@ -28,8 +28,8 @@ pub fn charge(bytes: usize) {
     }
 }
 
-/// Returns how long a new request must wait until the run is no longer too far ahead with its
-/// work. The result is at most 26 ms, the longest delay of the course's unreliable network.
+/// Returns how long throttling delays a new request. The result is at most 26 ms, the longest delay
+/// of the course's unreliable network.
 #[inline]
 pub fn delay() -> Duration {
     Duration::from_nanos(sim::current().map_or(0, sim::Sim::work_delay))

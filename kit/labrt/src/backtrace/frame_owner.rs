@@ -17,7 +17,7 @@ enum FrameOwner {
     System,
     Framework,
     Library(String),
-    Program,
+    UserCode,
 }
 
 impl StackFrame<'_> {
@@ -33,7 +33,7 @@ impl StackFrame<'_> {
         } else if let Some(name) = downloaded_crate(&location) {
             FrameOwner::Library(name)
         } else {
-            FrameOwner::Program
+            FrameOwner::UserCode
         }
     }
 
@@ -62,8 +62,8 @@ fn downloaded_crate(location: &str) -> Option<String> {
     Some(name.replace('-', "_"))
 }
 
-/// Returns the owners of the calls in a backtrace of std, innermost first.
-fn owners(backtrace: &str) -> Vec<FrameOwner> {
+/// Returns the owner of each frame of a std backtrace, innermost first.
+fn frame_owners(backtrace: &str) -> Vec<FrameOwner> {
     let cwd = std::env::current_dir().unwrap_or_default();
     let cwd = with_slashes(&cwd.to_string_lossy()).into_owned();
     parse_frames(&with_slashes(backtrace)).iter().map(|frame| frame.owner(&cwd)).collect()
@@ -73,14 +73,14 @@ fn owners(backtrace: &str) -> Vec<FrameOwner> {
 /// dependencies, but perhaps not the transitive ones.
 pub(crate) fn called_library(backtrace: &str) -> Option<String> {
     let mut library = None;
-    for owner in owners(backtrace) {
+    for owner in frame_owners(backtrace) {
         match owner {
             FrameOwner::System => {}
             FrameOwner::Framework => library = None,
             // Programs use this crate only through re-exports, such as parking_lot's.
             FrameOwner::Library(name) if name == "lock_api" => {}
             FrameOwner::Library(name) => library = Some(name),
-            FrameOwner::Program => return library,
+            FrameOwner::UserCode => return library,
         }
     }
     None
@@ -90,7 +90,7 @@ pub(crate) fn called_library(backtrace: &str) -> Option<String> {
 /// libtest's output capture, because rayon aborts the process when a job panics.
 #[track_caller]
 pub(crate) fn report_foreign_thread(what: &str) {
-    let outermost = owners(&super::capture_unfiltered())
+    let outermost = frame_owners(&super::capture_unfiltered())
         .into_iter()
         .rfind(|it| !matches!(it, FrameOwner::System));
     if let Some(FrameOwner::Library(name)) = outermost {

@@ -1,4 +1,4 @@
-//! A select whose channels are only known at run time.
+//! `Select`: waits on a list of channel operations that is built at run time.
 
 use std::fmt;
 use std::time::Duration;
@@ -12,8 +12,8 @@ use crate::time::Instant;
 
 /// Waits for one of a list of channel operations, with the API of crossbeam-channel.
 ///
-/// The methods with `select` in their name choose an operation, which the caller must complete.
-/// Those with `ready` only return its index, so another thread may still be faster.
+/// The `select` methods choose an operation, which the caller must complete. The `ready` methods
+/// only return its index, so another thread may get there first.
 #[derive(Clone, Default)]
 pub struct Select<'a> {
     arms: Vec<&'a dyn Arm>,
@@ -135,18 +135,18 @@ impl<'a> Select<'a> {
 
     #[track_caller]
     fn select_within(&self, limit: WaitLimit) -> Option<SelectedOperation<'a>> {
-        let mut selected = self.wait(ThreadOperation::SelectFromList, limit).select()?;
+        let mut selected = self.prepare_wait(ThreadOperation::SelectFromList, limit).select()?;
         selected.arm = self.indexes[selected.arm];
         Some(selected)
     }
 
     #[track_caller]
     fn ready_within(&self, limit: WaitLimit) -> Option<usize> {
-        Some(self.indexes[self.wait(ThreadOperation::Ready, limit).ready()?])
+        Some(self.indexes[self.prepare_wait(ThreadOperation::Ready, limit).ready()?])
     }
 
     #[track_caller]
-    fn wait(&self, operation: ThreadOperation, limit: WaitLimit) -> SelectWait<'_, 'a> {
+    fn prepare_wait(&self, operation: ThreadOperation, limit: WaitLimit) -> SelectWait<'_, 'a> {
         let is_endless = self.arms.is_empty() && matches!(limit, WaitLimit::Forever);
         assert!(!is_endless, "no operations have been added to `Select`");
         SelectWait { arms: &self.arms, limit, order: self.order, operation }

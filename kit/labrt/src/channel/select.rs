@@ -9,7 +9,7 @@ use super::receiver::ReceiverFlavor;
 use super::sender::SenderFlavor;
 use super::simulated::SendTarget;
 use super::{Receiver, RecvError, SendError, Sender};
-use crate::sim::{Sim, ThreadOperation, Ticket};
+use crate::sim::{Sim, ThreadOperation, WaitTicket};
 use crate::thread::process::stop_if_crashed;
 use crate::thread::teardown::{block_if_tearing_down, is_tearing_down};
 use crate::time::Instant;
@@ -42,8 +42,7 @@ pub trait Arm {
     fn made_in(&self) -> (&'static str, Option<u32>);
     /// Adds the arm to a real-mode select.
     fn add_to<'a>(&'a self, select: &mut crossbeam_channel::Select<'a>);
-    /// Adds a wait to the channel's list; `arm` is the position of this arm in
-    /// the `select!`.
+    /// Registers a waiter with the channel; `arm` is this arm's index in the `select!`.
     fn register(&self, ticket: TicketOf, arm: usize);
     /// Asks the channel to wake a thread when it may be ready. No other thread claims this wait.
     fn watch(&self, ticket: TicketOf);
@@ -59,15 +58,14 @@ pub trait Arm {
     /// thread was woken.
     #[track_caller]
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf>;
-    /// Cancels a reservation that the thread will not use, because the thread
-    /// unwinds.
+    /// Cancels an unused reservation when the thread unwinds.
     fn cancel(&self, reservation: ReservationOf);
 }
 
 /// Hides a private type in the signatures of [`Arm`], so that only this crate
 /// can call the methods of `Arm`.
 #[derive(Clone, Copy)]
-pub struct TicketOf(Ticket);
+pub struct TicketOf(WaitTicket);
 
 /// Hides a private type, as [`TicketOf`] does.
 #[derive(Clone, Copy)]
@@ -85,9 +83,8 @@ pub struct ReservationOf(Reservation);
 enum ArmChoice<'a> {
     /// The arm is ready.
     Ready(&'a Sim),
-    /// Another thread has claimed this thread during its wait, to exchange a
-    /// message.
-    Claimed(Ticket),
+    /// A peer claimed this thread while it was blocked, to exchange a message.
+    Claimed(WaitTicket),
 }
 
 /// The kind of the chosen arm, and what is reserved for it.
@@ -95,7 +92,7 @@ enum Reservation {
     /// A receive arm, whose channel keeps the value.
     Receive,
     /// The message of a timer.
-    Time(Instant),
+    TimerMessage(Instant),
     /// A send arm.
     Send(SendTarget),
 }
@@ -114,7 +111,7 @@ impl<T> Arm for Receiver<T> {
             ReceiverFlavor::Real(rx) => _ = select.recv(rx),
             ReceiverFlavor::RealTimer(rx, _) => _ = select.recv(rx),
             ReceiverFlavor::Sim(_) | ReceiverFlavor::SimTimer(_) => {
-                unreachable!("{MODE_CHECKED}")
+                unreachable!("{MODE_INVARIANT}")
             }
         }
     }
@@ -142,14 +139,14 @@ impl<T> Arm for Receiver<T> {
             ReceiverFlavor::Sim(channel) => channel.ready_to_receive(sim.0),
             ReceiverFlavor::SimTimer(timer) => timer.is_ready(sim.0),
             ReceiverFlavor::Real(_) | ReceiverFlavor::RealTimer(..) => {
-                unreachable!("{MODE_CHECKED}")
+                unreachable!("{MODE_INVARIANT}")
             }
         }
     }
 
     fn due(&self) -> Option<u64> {
         match &self.flavor {
-            ReceiverFlavor::SimTimer(timer) => timer.due(),
+            ReceiverFlavor::SimTimer(timer) => timer.due_nanos(),
             _ => None,
         }
     }
@@ -163,9 +160,9 @@ impl<T> Arm for Receiver<T> {
                 channel.reserve_receive(Some(own)).then_some(Reservation::Receive)
             }
             (ReceiverFlavor::SimTimer(timer), ArmChoice::Ready(sim)) => {
-                timer.take_time(sim, sim.now()).map(Reservation::Time)
+                timer.take_due_time(sim, sim.now()).map(Reservation::TimerMessage)
             }
-            _ => unreachable!("{MODE_CHECKED}, and no thread claims a timer"),
+            _ => unreachable!("{MODE_INVARIANT}, and no thread claims a timer"),
         };
         reservation.map(ReservationOf)
     }
@@ -186,7 +183,7 @@ impl<T> Arm for Sender<T> {
     fn add_to<'a>(&'a self, select: &mut crossbeam_channel::Select<'a>) {
         match &self.flavor {
             SenderFlavor::Real(tx) => _ = select.send(tx),
-            SenderFlavor::Sim(_) => unreachable!("{MODE_CHECKED}"),
+            SenderFlavor::Sim(_) => unreachable!("{MODE_INVARIANT}"),
         }
     }
 
@@ -211,7 +208,7 @@ impl<T> Arm for Sender<T> {
     fn is_ready(&self, sim: SimOf<'_>) -> bool {
         match &self.flavor {
             SenderFlavor::Sim(channel) => channel.ready_to_send(sim.0),
-            SenderFlavor::Real(_) => unreachable!("{MODE_CHECKED}"),
+            SenderFlavor::Real(_) => unreachable!("{MODE_INVARIANT}"),
         }
     }
 
@@ -220,10 +217,10 @@ impl<T> Arm for Sender<T> {
     }
 
     fn reserve(&self, choice: ChoiceOf<'_>) -> Option<ReservationOf> {
-        let SenderFlavor::Sim(channel) = &self.flavor else { unreachable!("{MODE_CHECKED}") };
+        let SenderFlavor::Sim(channel) = &self.flavor else { unreachable!("{MODE_INVARIANT}") };
         let target = match choice.0 {
             ArmChoice::Ready(sim) => channel.reserve_send(sim),
-            ArmChoice::Claimed(own) => channel.claimed_send(own)?,
+            ArmChoice::Claimed(own) => channel.claimed_send_target(own)?,
         };
         Some(ReservationOf(Reservation::Send(target)))
     }
@@ -276,7 +273,7 @@ impl<A: Arm> Arm for &A {
     }
 }
 
-const MODE_CHECKED: &str = "select() has checked the mode of every channel";
+const MODE_INVARIANT: &str = "select() has checked the mode of every channel";
 
 /// The channels of a `select!`, as nested pairs: `(&a, (&b, ()))`.
 pub trait Arms {
@@ -327,10 +324,8 @@ impl Drop for SelectedOperation<'_> {
     fn drop(&mut self) {
         match self.chosen.take() {
             None => return,
-            // Dropping crossbeam-channel's operation would panic. If the thread
-            // is already unwinding, this second panic would abort the process.
-            // So forget the operation. If a receiver waits for the message, the
-            // receiver keeps waiting.
+            // Dropping crossbeam-channel's operation would panic, which aborts the process during
+            // unwinding. So leak it; a receiver that waits for the message keeps waiting.
             Some(ChosenArm::Real(operation)) => std::mem::forget(operation),
             Some(ChosenArm::Sim(reservation, arm)) => arm.cancel(ReservationOf(reservation)),
         }
@@ -353,7 +348,7 @@ const WRONG_CHANNEL_MESSAGE: &str = "a selected operation was completed with ano
 impl<'a> SelectedOperation<'a> {
     /// Takes the reservation for the arm of this sender or receiver.
     #[track_caller]
-    fn complete(&mut self, own: &dyn Arm) -> ChosenArm<'a> {
+    fn take_chosen_arm(&mut self, own: &dyn Arm) -> ChosenArm<'a> {
         // In real mode, crossbeam-channel checks this.
         if let Some(ChosenArm::Sim(_, arm)) = self.chosen {
             assert!(std::ptr::addr_eq(arm, own), "{WRONG_CHANNEL_MESSAGE}");
@@ -369,17 +364,18 @@ impl<'a> SelectedOperation<'a> {
     /// Completes a receive arm.
     #[track_caller]
     pub fn recv<T>(mut self, receiver: &Receiver<T>) -> Result<T, RecvError> {
-        let received = match (self.complete(receiver), &receiver.flavor) {
+        let received = match (self.take_chosen_arm(receiver), &receiver.flavor) {
             (ChosenArm::Real(operation), ReceiverFlavor::Real(rx)) => operation.recv(rx),
-            (ChosenArm::Real(operation), ReceiverFlavor::RealTimer(rx, convert)) => {
-                operation.recv(rx).map(convert)
+            (ChosenArm::Real(operation), ReceiverFlavor::RealTimer(rx, to_message)) => {
+                operation.recv(rx).map(to_message)
             }
             (ChosenArm::Sim(Reservation::Receive, _), ReceiverFlavor::Sim(channel)) => {
                 channel.complete_receive().ok_or(RecvError)
             }
-            (ChosenArm::Sim(Reservation::Time(time), _), ReceiverFlavor::SimTimer(timer)) => {
-                Ok((timer.convert)(time))
-            }
+            (
+                ChosenArm::Sim(Reservation::TimerMessage(time), _),
+                ReceiverFlavor::SimTimer(timer),
+            ) => Ok((timer.to_message)(time)),
             _ => panic!("{WRONG_CHANNEL_MESSAGE}"),
         };
         stop_if_crashed();
@@ -389,7 +385,7 @@ impl<'a> SelectedOperation<'a> {
     /// Completes a send arm.
     #[track_caller]
     pub fn send<T>(mut self, sender: &Sender<T>, message: T) -> Result<(), SendError<T>> {
-        let sent = match (self.complete(sender), &sender.flavor) {
+        let sent = match (self.take_chosen_arm(sender), &sender.flavor) {
             (ChosenArm::Real(operation), SenderFlavor::Real(tx)) => operation.send(tx, message),
             (ChosenArm::Sim(Reservation::Send(target), _), SenderFlavor::Sim(channel)) => {
                 let sent = channel.complete_send(target, message);

@@ -8,19 +8,23 @@ use std::time::Duration;
 
 use libc::{clockid_t, timespec};
 
-use super::{HAS_TURN, LAST_CLOCK_READING};
+use super::{LAST_CLOCK_READING, MAY_ACCESS_SIM};
 use crate::sim::{self, Sim};
 use crate::time::START_DATE;
 
-fn simulation() -> Option<&'static Sim> {
-    if HAS_TURN.get() { sim::current().filter(|sim| !sim.is_borrowed()) } else { None }
+fn accessible_sim() -> Option<&'static Sim> {
+    if MAY_ACCESS_SIM.get() {
+        sim::current().filter(|sim| !sim.is_scheduler_borrowed())
+    } else {
+        None
+    }
 }
 
 fn virtual_time() -> Option<Duration> {
-    let Some(sim) = simulation() else { return crate::time::reading_in_view() };
+    let Some(sim) = accessible_sim() else { return crate::time::read_frozen_clock() };
     // Locks and allocators read the clock nondeterministically, so do not count this as a reading.
     sim.read_clock(false);
-    Some(Duration::from_nanos(sim.latest_reading()))
+    Some(Duration::from_nanos(sim.last_unique_nanos()))
 }
 
 /// Returns `None` if the caller should get the host's value of this clock.
@@ -76,7 +80,7 @@ unsafe extern "C" fn syscall(
     type Original = unsafe extern "C" fn(c_long, ...) -> c_long;
     static ORIGINAL: AtomicPtr<c_void> = AtomicPtr::new(std::ptr::null_mut());
     if number == libc::SYS_getrandom
-        && let Some(sim) = simulation()
+        && let Some(sim) = accessible_sim()
     {
         for index in 0..b {
             let byte = sim.with_streams(|streams| streams.getrandom.next_u64()) as u8;
@@ -85,11 +89,11 @@ unsafe extern "C" fn syscall(
         }
         return b as c_long;
     }
-    let has_deadline = number == libc::SYS_futex
+    let is_timed = number == libc::SYS_futex
         && b as c_int & !libc::FUTEX_PRIVATE_FLAG == libc::FUTEX_WAIT_BITSET
         && d != 0;
     // SAFETY: for this operation, `d` points to the deadline.
-    let deadline = if has_deadline { to_host(unsafe { *(d as *const timespec) }) } else { None };
+    let deadline = if is_timed { to_host_time(unsafe { *(d as *const timespec) }) } else { None };
     let d = deadline.as_ref().map_or(d, |deadline| std::ptr::from_ref(deadline) as usize);
     // SAFETY: this is glibc's function of the same name and signature.
     unsafe {
@@ -101,8 +105,9 @@ unsafe extern "C" fn syscall(
 
 /// Converts a deadline from virtual time to host time. std's timed waits pass an absolute deadline
 /// to the kernel, and would otherwise expire immediately.
-fn to_host(deadline: timespec) -> Option<timespec> {
-    let remaining = to_duration(deadline).saturating_sub(Duration::from_nanos(simulation()?.now()));
+fn to_host_time(deadline: timespec) -> Option<timespec> {
+    let remaining =
+        to_duration(deadline).saturating_sub(Duration::from_nanos(accessible_sim()?.now()));
     let mut now = to_timespec(Duration::ZERO);
     // SAFETY: the pointer points to our own timespec.
     super::outside(|| unsafe { clock_gettime(libc::CLOCK_MONOTONIC, &mut now) });

@@ -10,15 +10,13 @@ use crate::failure::Failure;
 pub(crate) struct Overflow {
     /// The thread's label.
     pub(crate) thread: LineBuffer,
-    /// Where the thread was spawned.
-    pub(crate) site: &'static Location<'static>,
+    pub(crate) spawned_at: &'static Location<'static>,
     /// The run's clock at the time of the overflow.
     pub(crate) time: Duration,
 }
 
 impl Overflow {
-    /// Converts the overflow into a failure for the run's observer. The signal
-    /// handler must not call this method, because the method allocates.
+    /// Converts this for the run's observer. It allocates, so the signal handler must not call it.
     pub(crate) fn failure(&self) -> Failure {
         let (message, thread) = (self.to_string(), self.thread.text().to_owned());
         Failure { message, location: None, thread, time: self.time }
@@ -32,7 +30,7 @@ impl fmt::Display for Overflow {
             "stack overflow in simulated thread {} spawned at {}: look for endless recursion or \
              large values on the stack",
             self.thread.text(),
-            self.site
+            self.spawned_at
         )
     }
 }

@@ -3,7 +3,7 @@
 use std::ffi::CString;
 use std::time::Duration;
 
-/// A thread of this process, by the kernel's id.
+/// A thread of this process, identified by its kernel thread id.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OsThread(pub(crate) u32);
 
@@ -21,9 +21,8 @@ impl OsThread {
         tasks.filter_map(|task| task.file_name().to_str()?.parse().ok()).map(OsThread).collect()
     }
 
-    /// Returns the CPU time that the thread has used so far.
     pub(crate) fn cpu_time(self) -> Duration {
-        Duration::from_nanos(self.first_number("schedstat").unwrap_or(0))
+        Duration::from_nanos(self.read_proc_number("schedstat").unwrap_or(0))
     }
 
     /// Returns whether the thread waits in the kernel, or `None` if it has ended.
@@ -37,7 +36,7 @@ impl OsThread {
     /// Whether the thread is in a system call that only sleeps.
     pub(crate) fn is_in_sleep(self) -> bool {
         let sleeps = [libc::SYS_nanosleep, libc::SYS_clock_nanosleep];
-        self.first_number("syscall").is_some_and(|call| sleeps.contains(&call))
+        self.read_proc_number("syscall").is_some_and(|call| sleeps.contains(&call))
     }
 
     /// Sends a signal, which must have a handler.
@@ -50,7 +49,7 @@ impl OsThread {
         std::fs::read_to_string(format!("/proc/self/task/{}/{file}", self.0)).ok()
     }
 
-    fn first_number<T: std::str::FromStr>(self, file: &str) -> Option<T> {
+    fn read_proc_number<T: std::str::FromStr>(self, file: &str) -> Option<T> {
         self.read_proc_file(file)?.split(' ').next()?.parse().ok()
     }
 }
@@ -70,7 +69,7 @@ unsafe extern "C" {
 }
 
 /// Returns whether a signal has interrupted the program's own code, and not a shared library.
-pub(super) fn is_in_program(context: &libc::ucontext_t) -> bool {
+pub(super) fn is_in_executable(context: &libc::ucontext_t) -> bool {
     let program = (&raw const __executable_start).addr()..(&raw const etext).addr();
     instruction_pointer(context).is_none_or(|address| program.contains(&address))
 }

@@ -39,7 +39,6 @@ impl OsThread {
         }
     }
 
-    /// Returns the CPU time that the thread has used so far.
     pub(crate) fn cpu_time(self) -> Duration {
         let duration = |time: libc::time_value_t| {
             Duration::new(time.seconds as u64, time.microseconds as u32 * 1000)
@@ -107,7 +106,7 @@ unsafe extern "C" {
 }
 
 /// Returns whether a signal has interrupted the program's own code, and not a shared library.
-pub(super) fn is_in_program(context: &libc::ucontext_t) -> bool {
+pub(super) fn is_in_executable(context: &libc::ucontext_t) -> bool {
     let mut size = 0;
     // SAFETY: the call only reads the program's header. The kernel passes valid registers.
     let (start, registers) = unsafe {

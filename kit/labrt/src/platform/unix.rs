@@ -7,9 +7,8 @@ use std::time::Duration;
 /// Linux reports an access to a guard page as SIGSEGV, macOS as SIGBUS.
 const FAULT_SIGNALS: [libc::c_int; 2] = [libc::SIGSEGV, libc::SIGBUS];
 
-/// The size of the stack on which the handler of faults runs. std's stack may have only 8 KiB,
-/// and the registers that the kernel saves there take up to half of it. Without optimisation
-/// the handler needs more than the rest.
+/// The size of the fault handler's stack. std's may be only 8 KiB, and the registers that the
+/// kernel saves take up to half of that. An unoptimised handler needs more than the remainder.
 const SIGNAL_STACK_SIZE: usize = 96 * 1024;
 
 /// The argument of [`on_fault`], and the handlers of [`FAULT_SIGNALS`] that it has replaced.
@@ -40,8 +39,8 @@ pub(crate) fn guard_size() -> usize {
     usize::try_from(size).expect("the size of a page is positive")
 }
 
-/// Makes each memory fault call `handle` with its address. If `handle` returns, the fault has
-/// its usual effect. Only the first call counts.
+/// Installs `handle`, which receives the address of each memory fault. If it returns, the fault has
+/// its usual effect. Later calls of this function do nothing.
 pub(crate) fn on_fault(handle: fn(usize)) {
     extern "C" fn handler(signal: libc::c_int, info: &libc::siginfo_t, _: *mut libc::c_void) {
         let Some((handle, previous)) = HANDLERS.get() else { return };

@@ -9,7 +9,7 @@ use super::{OsThread, Snapshot, os, unix};
 use crate::real::activity::Activity;
 use crate::{backtrace, sim};
 
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
+const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of signals sent to catch a computing thread outside libc.
 const MAX_SIGNAL_ATTEMPTS: usize = 500;
@@ -19,13 +19,13 @@ static REQUEST_LOCK: Mutex<()> = Mutex::new(());
 
 /// Whether the handler rejects the request if it has interrupted libc. The thread may be in the
 /// middle of `malloc`, and a snapshot allocates.
-static REJECTS_IN_LIBC: AtomicBool = AtomicBool::new(false);
+static SKIP_IF_IN_LIBC: AtomicBool = AtomicBool::new(false);
 
 /// Whether the signalled thread has answered.
-static HAS_ANSWERED: AtomicBool = AtomicBool::new(false);
+static HAS_REPLIED: AtomicBool = AtomicBool::new(false);
 
 /// The answer, unless the handler has rejected the request.
-static ANSWER: Mutex<Option<Snapshot>> = Mutex::new(None);
+static SNAPSHOT_REPLY: Mutex<Option<Snapshot>> = Mutex::new(None);
 
 /// Takes a snapshot of a thread. `is_computing` is false if the thread is blocked in the kernel.
 pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
@@ -38,25 +38,25 @@ pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
     answer.or_else(|| request_snapshot(thread, false)).unwrap_or_default()
 }
 
-/// Signals a thread. Returns `None` if it rejects the request; see [`REJECTS_IN_LIBC`].
-fn request_snapshot(thread: OsThread, rejects_in_libc: bool) -> Option<Snapshot> {
+/// Signals a thread. Returns `None` if it rejects the request; see [`SKIP_IF_IN_LIBC`].
+fn request_snapshot(thread: OsThread, skip_if_in_libc: bool) -> Option<Snapshot> {
     let _request = REQUEST_LOCK.lock();
-    *ANSWER.lock() = None;
-    REJECTS_IN_LIBC.store(rejects_in_libc, Relaxed);
-    HAS_ANSWERED.store(false, Relaxed);
+    *SNAPSHOT_REPLY.lock() = None;
+    SKIP_IF_IN_LIBC.store(skip_if_in_libc, Relaxed);
+    HAS_REPLIED.store(false, Relaxed);
     thread.signal(libc::SIGUSR2);
     let start = Instant::now();
     let exists = || thread.is_waiting().is_some();
-    while !HAS_ANSWERED.load(Relaxed) && start.elapsed() < ANSWER_TIMEOUT && exists() {
+    while !HAS_REPLIED.load(Relaxed) && start.elapsed() < REPLY_TIMEOUT && exists() {
         std::thread::sleep(Duration::from_millis(1));
     }
-    if HAS_ANSWERED.load(Relaxed) { ANSWER.lock().take() } else { Some(Snapshot::default()) }
+    if HAS_REPLIED.load(Relaxed) { SNAPSHOT_REPLY.lock().take() } else { Some(Snapshot::default()) }
 }
 
 /// The signal handler, which runs on the signalled thread.
 extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &libc::ucontext_t) {
-    if REJECTS_IN_LIBC.load(Relaxed) && !os::is_in_program(context) {
-        return HAS_ANSWERED.store(true, Relaxed);
+    if SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
+        return HAS_REPLIED.store(true, Relaxed);
     }
     let mut snapshot = Snapshot { frames: backtrace::capture_unfiltered(), ..Snapshot::default() };
     #[cfg(all(target_os = "macos", target_arch = "aarch64"))]
@@ -68,6 +68,6 @@ extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &l
     } else {
         snapshot.activity = Activity::current();
     }
-    *ANSWER.lock() = Some(snapshot);
-    HAS_ANSWERED.store(true, Relaxed);
+    *SNAPSHOT_REPLY.lock() = Some(snapshot);
+    HAS_REPLIED.store(true, Relaxed);
 }

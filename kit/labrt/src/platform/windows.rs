@@ -48,8 +48,8 @@ pub(crate) fn guard_size() -> usize {
     64 * 1024
 }
 
-/// Makes each stack overflow call `handle` with the address of the fault. If `handle` returns,
-/// the overflow has its usual effect. Only the first call counts.
+/// Installs `handle`, which receives the address of each stack overflow. If it returns, the
+/// overflow has its usual effect. Later calls of this function do nothing.
 pub(crate) fn on_fault(handle: fn(usize)) {
     unsafe extern "system" fn handler(pointers: *mut EXCEPTION_POINTERS) -> i32 {
         // SAFETY: the system passes a valid record.

@@ -91,7 +91,6 @@ impl OsThread {
         threads
     }
 
-    /// Returns the CPU time that the thread has used so far.
     pub(crate) fn cpu_time(self) -> Duration {
         self.open().map(|thread| windows::cpu_of_thread(thread.as_raw_handle())).unwrap_or_default()
     }

@@ -8,15 +8,15 @@ use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::thread::LocalKey;
 use std::time::{Duration, Instant};
 
-use crate::sim::{CallSite, LastUser, OngoingCall, ThreadOperation, WaitTarget};
+use crate::sim::{CallSite, LastAccess, OngoingCall, ThreadOperation, WaitTarget};
 use crate::thread::name::ThreadName;
 
 static NEXT_SERIAL: AtomicU32 = AtomicU32::new(0);
 
 thread_local! {
-    static SERIAL: u32 = NEXT_SERIAL.fetch_add(1, Relaxed);
+    static THREAD_SERIAL: u32 = NEXT_SERIAL.fetch_add(1, Relaxed);
 
-    /// The name of the latest job, in a thread of the pool.
+    /// The name of a pool thread's latest job.
     static JOB_NAME: RefCell<Option<ThreadName>> = const { RefCell::new(None) };
 
     /// The remote call that the thread is in.
@@ -26,7 +26,7 @@ thread_local! {
     static LOCK_WAIT: Cell<Option<(WaitTarget, Instant)>> = const { Cell::new(None) };
 }
 
-/// What a thread does at one instant.
+/// A snapshot of what a thread is doing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Activity {
     /// The thread's [`serial`].
@@ -65,7 +65,7 @@ impl Activity {
 /// Returns the number of the calling thread, which locks record as their holder.
 #[inline]
 pub(crate) fn serial() -> u32 {
-    SERIAL.with(|serial| *serial)
+    THREAD_SERIAL.with(|serial| *serial)
 }
 
 /// Returns the name of the calling thread, or of its job.
@@ -82,30 +82,30 @@ pub(super) fn begin_job(name: ThreadName) {
 
 /// Runs `wait`, which waits for the reply to a call.
 pub(crate) fn in_call<R>(call: OngoingCall, wait: impl FnOnce() -> R) -> R {
-    with_value(&ONGOING_CALL, call, wait)
+    with_local(&ONGOING_CALL, call, wait)
 }
 
 /// Runs `wait`, which waits for the lock with this holder.
 #[cold]
-pub(crate) fn waiting_for_lock<R>(holder: &LastUser, wait: impl FnOnce() -> R) -> R {
-    with_value(&LOCK_WAIT, (WaitTarget::new(holder, ThreadOperation::Lock), Instant::now()), wait)
+pub(crate) fn waiting_for_lock<R>(holder: &LastAccess, wait: impl FnOnce() -> R) -> R {
+    with_local(&LOCK_WAIT, (WaitTarget::new(holder, ThreadOperation::Lock), Instant::now()), wait)
 }
 
 /// Sets a thread-local until `wait` returns or unwinds. The value points to borrowed data, so it
 /// must not outlive the call.
-fn with_value<T, R>(
+fn with_local<T, R>(
     key: &'static LocalKey<Cell<Option<T>>>,
     value: T,
     wait: impl FnOnce() -> R,
 ) -> R {
-    struct Restore<T: 'static>(&'static LocalKey<Cell<Option<T>>>, Option<T>);
+    struct RestoreOnDrop<T: 'static>(&'static LocalKey<Cell<Option<T>>>, Option<T>);
 
-    impl<T> Drop for Restore<T> {
+    impl<T> Drop for RestoreOnDrop<T> {
         fn drop(&mut self) {
             self.0.set(self.1.take());
         }
     }
 
-    let _restore = Restore(key, key.replace(Some(value)));
+    let _restore = RestoreOnDrop(key, key.replace(Some(value)));
     wait()
 }

@@ -88,7 +88,7 @@ impl Generator {
 
 /// The streams of one simulation.
 #[derive(Debug)]
-pub(crate) struct Streams {
+pub(crate) struct RngStreams {
     /// Chooses the next thread, the preemptions, and which of several waiting
     /// threads wakes up.
     pub(crate) schedule: Generator,
@@ -105,11 +105,11 @@ pub(crate) struct Streams {
     pub(crate) getrandom: Generator,
 }
 
-impl Streams {
+impl RngStreams {
     pub(crate) fn from_seed(seed: u64) -> Self {
         let mut root = Generator::from_seed(seed);
         let mut stream = || Generator::from_seed(root.next_u64());
-        Streams {
+        RngStreams {
             schedule: stream(),
             network: stream(),
             user: stream(),
@@ -124,7 +124,7 @@ impl Streams {
 mod tests {
     use super::*;
 
-    /// A change of these outputs would change the run of every published seed.
+    /// If these outputs changed, no published seed would reproduce its run.
     #[test]
     fn first_outputs_are_pinned() {
         let mut generator = Generator::from_seed(42);

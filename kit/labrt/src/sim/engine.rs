@@ -8,9 +8,9 @@ mod os;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::LazyLock;
 
-use super::scheduler::Next;
+use super::scheduler::NextThread;
 use super::thread_table::Slot;
-use super::{CallSite, Job, Sim, enter};
+use super::{CallSite, Job, Sim, set_current_sim};
 use crate::cause::Cause;
 use crate::config;
 use crate::failure::payload_text;
@@ -26,7 +26,7 @@ static STACK_SIZE: LazyLock<usize> = LazyLock::new(|| {
 
 /// What a suspended thread does when it is resumed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Command {
+pub(crate) enum ResumeCommand {
     /// Continue.
     Run,
     /// The simulation is over: unwind.
@@ -50,7 +50,7 @@ impl ThreadEngine {
     }
 
     /// Runs the threads that the scheduler picks, until the scheduler returns
-    /// [`Next::End`]. Called on the root, the simulation's own OS thread.
+    /// [`NextThread::End`]. Called on the root, the simulation's own OS thread.
     pub(crate) fn run(&self, sim: &Sim) {
         match self {
             ThreadEngine::Coro(engine) => engine.run(sim),
@@ -60,7 +60,7 @@ impl ThreadEngine {
 
     /// Switches from the calling simulated thread to `next`, or to the root at
     /// the end. Returns the command with which the calling thread is resumed.
-    pub(crate) fn switch(&self, sim: &Sim, me: Slot, next: Next) -> Command {
+    pub(crate) fn switch(&self, sim: &Sim, me: Slot, next: NextThread) -> ResumeCommand {
         match self {
             ThreadEngine::Coro(engine) => engine.switch(next),
             ThreadEngine::Os(engine) => engine.switch(sim, me, next),
@@ -70,7 +70,7 @@ impl ThreadEngine {
     /// Resumes one thread. Returns true if the thread has finished and is no
     /// longer in the table. The root calls this method after the end of the
     /// simulation.
-    pub(crate) fn resume(&self, sim: &Sim, slot: Slot, command: Command) -> bool {
+    pub(crate) fn resume(&self, sim: &Sim, slot: Slot, command: ResumeCommand) -> bool {
         match self {
             ThreadEngine::Coro(engine) => engine.resume_and_finish(sim, slot, command),
             ThreadEngine::Os(engine) => engine.resume_and_finish(sim, slot, command),
@@ -86,7 +86,7 @@ impl ThreadEngine {
         }
     }
 
-    /// Releases the stacks or OS threads that this simulation no longer needs.
+    /// Frees the stacks or OS threads that this simulation no longer needs.
     pub(crate) fn release_resources(&self) {
         match self {
             ThreadEngine::Coro(engine) => engine.release_resources(),
@@ -107,14 +107,14 @@ impl ThreadEngine {
 }
 
 /// Runs a thread from its first resume to its end.
-fn thread_body(sim: &Sim, job: Job, first: Command) {
+fn thread_body(sim: &Sim, job: Job, first: ResumeCommand) {
     crate::interpose::init_hash_keys();
     let end = catch_unwind(AssertUnwindSafe(|| {
         let _locals = DropLocals(|take| sim.with_locals(take).flatten());
         match first {
-            Command::Run => job(),
+            ResumeCommand::Run => job(),
             // The thread has never started: drop only the closure.
-            Command::Unwind | Command::Backtrace => drop(job),
+            ResumeCommand::Unwind | ResumeCommand::Backtrace => drop(job),
         }
     }));
     // The panic hook cannot record panics of the simulator itself and calls of

@@ -1,10 +1,8 @@
 //! Limits the total number of threads across all simulations in the process.
 //!
-//! Every simulated thread has a stack, and every stack needs two memory
-//! mappings. The kernel limits the mappings of a process (`vm.max_map_count`).
-//! If simulations that run in parallel shared this limit without rules, one of
-//! them could fail because of the threads of another. With the same seed it
-//! would then pass alone.
+//! Each simulated thread's stack needs two memory mappings, and the kernel limits the mappings of a
+//! process (`vm.max_map_count`). Without coordination, a simulation could fail because of the
+//! threads of a parallel one, yet pass alone with the same seed.
 //!
 //! So a simulation that needs many threads waits until others have ended. One
 //! simulation, the largest, may always have [`MAX_THREADS`] threads. All others
@@ -24,7 +22,7 @@ use crate::watchdog::heartbeat::Heartbeat;
 pub(crate) const MAX_THREADS: usize = 20_000;
 
 /// The number of threads that a simulation reserves at a time.
-const GRANT_BATCH_SIZE: usize = 64;
+const QUOTA_BATCH_SIZE: usize = 64;
 
 /// The kernel's usual limit on the mappings of a process.
 const DEFAULT_MAX_MAPPINGS: usize = 65_530;
@@ -36,7 +34,7 @@ const RESERVED_MAPPINGS: usize = 5_530;
 const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How many threads each running simulation may have.
-static GRANTS: Mutex<Vec<(Arc<Heartbeat>, usize)>> = Mutex::new(Vec::new());
+static QUOTAS: Mutex<Vec<(Arc<Heartbeat>, usize)>> = Mutex::new(Vec::new());
 
 /// Notified when a simulation ends.
 static SIMULATION_ENDED: Condvar = Condvar::new();
@@ -50,54 +48,54 @@ lazy_static! {
 }
 
 /// The number of threads that one simulation may have now.
-pub(crate) struct ThreadGrant {
+pub(crate) struct ThreadQuota {
     threads: usize,
     /// Identifies the simulation.
     heartbeat: Arc<Heartbeat>,
 }
 
-impl ThreadGrant {
+impl ThreadQuota {
     pub(crate) fn new(heartbeat: Arc<Heartbeat>) -> Self {
-        ThreadGrant { threads: 0, heartbeat }
+        ThreadQuota { threads: 0, heartbeat }
     }
 
     /// Reserves capacity for this many threads. Waits for other simulations to end if necessary.
     #[inline]
     pub(crate) fn reserve(&mut self, threads: usize) {
         if threads > self.threads {
-            self.extend(threads.next_multiple_of(GRANT_BATCH_SIZE));
+            self.extend(threads.next_multiple_of(QUOTA_BATCH_SIZE));
         }
     }
 
     #[cold]
     fn extend(&mut self, threads: usize) {
-        let mut grants = GRANTS.lock();
+        let mut quotas = QUOTAS.lock();
         loop {
             // A stuck simulation never ends, so do not wait for it: the tester
             // repeats its run to record it.
-            grants.retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat) && !run.is_over());
-            if fits(threads, grants.iter().map(|&(_, threads)| threads), *MAX_SHARED_THREADS) {
+            quotas.retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat) && !run.is_over());
+            if fits_budget(threads, quotas.iter().map(|&(_, threads)| threads), *MAX_SHARED_THREADS)
+            {
                 break;
             }
-            grants.push((Arc::clone(&self.heartbeat), self.threads));
-            SIMULATION_ENDED.wait_for(&mut grants, HEARTBEAT_INTERVAL);
+            quotas.push((Arc::clone(&self.heartbeat), self.threads));
+            SIMULATION_ENDED.wait_for(&mut quotas, HEARTBEAT_INTERVAL);
             self.heartbeat.beat();
         }
-        grants.push((Arc::clone(&self.heartbeat), threads));
+        quotas.push((Arc::clone(&self.heartbeat), threads));
         self.threads = threads;
     }
 
     /// Returns the threads to the budget. Call this after the simulation has released its stacks.
     pub(crate) fn release(&mut self) {
-        GRANTS.lock().retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat));
+        QUOTAS.lock().retain(|(run, _)| !Arc::ptr_eq(run, &self.heartbeat));
         SIMULATION_ENDED.notify_all();
     }
 }
 
-/// Whether a simulation may have this many threads: without the largest
-/// simulation, all must fit into the shared number. A simulation that is alone
-/// always fits.
-fn fits(threads: usize, others: impl Iterator<Item = usize>, shared: usize) -> bool {
+/// Whether a simulation may have this many threads: all simulations except the largest must fit
+/// into `shared` together. A lone simulation always fits.
+fn fits_budget(threads: usize, others: impl Iterator<Item = usize>, shared: usize) -> bool {
     let (sum, largest) =
         others.fold((threads, threads), |(sum, largest), other| (sum + other, largest.max(other)));
     sum - largest <= shared
@@ -109,11 +107,12 @@ mod tests {
 
     #[test]
     fn the_largest_simulation_never_waits() {
-        let fits = |threads, others: &[usize]| fits(threads, others.iter().copied(), 100);
-        assert!(fits(MAX_THREADS, &[]));
-        assert!(fits(MAX_THREADS, &[60, 40]));
-        assert!(fits(100, &[5000]));
-        assert!(!fits(101, &[5000]));
-        assert!(!fits(50, &[5000, 60]));
+        let fits_budget =
+            |threads, others: &[usize]| fits_budget(threads, others.iter().copied(), 100);
+        assert!(fits_budget(MAX_THREADS, &[]));
+        assert!(fits_budget(MAX_THREADS, &[60, 40]));
+        assert!(fits_budget(100, &[5000]));
+        assert!(!fits_budget(101, &[5000]));
+        assert!(!fits_budget(50, &[5000, 60]));
     }
 }

@@ -13,30 +13,28 @@ use super::operation::ThreadOperation;
 /// and each switch between two threads orders their memory accesses. In real mode,
 /// only a report reads the holder of a lock.
 #[derive(Debug, Default)]
-pub(crate) struct LastUser {
+pub(crate) struct LastAccess {
     thread: AtomicU32,
     /// Null if there is no such thread.
     site: AtomicPtr<Location<'static>>,
 }
 
-impl LastUser {
+impl LastAccess {
     pub(crate) const fn new() -> Self {
-        LastUser { thread: AtomicU32::new(0), site: AtomicPtr::new(std::ptr::null_mut()) }
+        LastAccess { thread: AtomicU32::new(0), site: AtomicPtr::new(std::ptr::null_mut()) }
     }
 
-    /// Records the thread with this number.
     #[inline]
     pub(crate) fn set(&self, thread: u32, site: CallSite) {
         self.thread.store(thread, Relaxed);
         self.site.store(std::ptr::from_ref(site).cast_mut(), Relaxed);
     }
 
-    /// Forgets the thread.
     pub(crate) fn clear(&self) {
         self.site.store(std::ptr::null_mut(), Relaxed);
     }
 
-    /// Returns the number of the thread, and the line.
+    /// Returns the thread's serial number and the call site.
     #[inline]
     pub(crate) fn get(&self) -> Option<(u32, CallSite)> {
         // SAFETY: the pointer is null or points to a location, which is `'static`.
@@ -50,15 +48,15 @@ impl LastUser {
 /// at the time of the report, not at the start of the wait.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct WaitTarget {
-    user: *const LastUser,
+    last_access: *const LastAccess,
     operation: ThreadOperation,
 }
 
 impl WaitTarget {
     /// Refers to the last user of a lock or a channel, or to a thread. The caller must
-    /// keep `user` borrowed until its wait is over.
-    pub(crate) fn new(user: &LastUser, operation: ThreadOperation) -> Self {
-        WaitTarget { user, operation }
+    /// keep `last_access` borrowed until its wait is over.
+    pub(crate) fn new(last_access: &LastAccess, operation: ThreadOperation) -> Self {
+        WaitTarget { last_access, operation }
     }
 
     /// Whether only one thread can end the wait: the holder of a mutex, or the joined thread.
@@ -77,14 +75,14 @@ impl WaitTarget {
 
     /// Returns the number of the thread that can end the wait, as far as the simulator
     /// knows, and the line where it last used the lock or the channel.
-    pub(crate) fn user(self) -> Option<(u32, CallSite)> {
-        // SAFETY: the waiting thread borrows the `LastUser`, and keeps
+    pub(crate) fn last_access(self) -> Option<(u32, CallSite)> {
+        // SAFETY: the waiting thread borrows the `LastAccess`, and keeps
         // this value only during the wait.
-        unsafe { &*self.user }.get()
+        unsafe { &*self.last_access }.get()
     }
 
-    /// Returns the same as [`user`](Self::user) if the thread waits for a lock.
+    /// Returns the same as [`last_access`](Self::last_access) if the thread waits for a lock.
     pub(crate) fn holder(self) -> Option<(u32, CallSite)> {
-        self.user().filter(|_| !self.is_send() && !self.is_join())
+        self.last_access().filter(|_| !self.is_send() && !self.is_join())
     }
 }

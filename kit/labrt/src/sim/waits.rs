@@ -4,7 +4,7 @@
 use std::panic::Location;
 
 use super::scheduler::{Phase, Scheduler, report};
-use super::{Sim, Slot, ThreadOperation, WaitTarget, Wake};
+use super::{Sim, Slot, ThreadOperation, WaitTarget, WakeReason};
 
 impl Sim {
     /// Records the lock or the join that the current thread is about to wait for.
@@ -18,7 +18,7 @@ impl Sim {
         let mut scheduler = self.scheduler.borrow_mut();
         let slot = scheduler.current();
         scheduler.threads.get(slot).site = site;
-        scheduler.threads.wait_for(slot, awaited);
+        scheduler.threads.set_wait_target(slot, awaited);
         // After the end, destructors may wait for each other. The simulator leaks them.
         let is_running = scheduler.phase() == Phase::Running;
         let cycle = scheduler.threads.mutex_or_join_cycle(slot).filter(|_| is_running);
@@ -29,13 +29,12 @@ impl Sim {
         }
     }
 
-    /// Records that the current thread is about to wait until another thread
-    /// receives from a channel.
+    /// Records that the current thread is about to block in a send.
     pub(crate) fn record_wait_for_receiver(&self, receiver: WaitTarget) {
         let mut scheduler = self.scheduler.borrow_mut();
         if scheduler.phase() == Phase::Running {
             let slot = scheduler.current();
-            scheduler.threads.wait_for(slot, receiver);
+            scheduler.threads.set_wait_target(slot, receiver);
         }
     }
 
@@ -48,9 +47,9 @@ impl Sim {
         operation: ThreadOperation,
         deadline: Option<u64>,
     ) -> bool {
-        let ticket = self.open_wait();
+        let ticket = self.new_ticket();
         self.scheduler.borrow_mut().wait_lists.add(address, ticket);
-        let woken = self.block(ticket, operation, deadline) != Wake::TimedOut;
+        let woken = self.block(ticket, operation, deadline) != WakeReason::TimedOut;
         self.scheduler.borrow_mut().wait_lists.remove(address, ticket.slot);
         woken
     }
@@ -70,7 +69,7 @@ impl Sim {
         operation: ThreadOperation,
         deadline: Option<u64>,
     ) {
-        let ticket = self.open_wait();
+        let ticket = self.new_ticket();
         self.scheduler.borrow_mut().wait_lists.add(address, ticket);
         self.block(ticket, operation, deadline);
     }
@@ -82,12 +81,11 @@ impl Sim {
         scheduler.wait_lists.remove(address, slot);
     }
 
-    /// Wakes one of the threads that wait for a lock, after the lock was
-    /// released.
+    /// Wakes one waiter of a released lock.
     pub(crate) fn pass_lock_to_one(&self, address: usize) {
         let mut scheduler = self.scheduler.borrow_mut();
         let Scheduler { wait_lists, streams, .. } = &mut *scheduler;
-        if let Some(wakeup) = wait_lists.next_for_lock(address, &mut streams.schedule) {
+        if let Some(wakeup) = wait_lists.next_lock_wakeup(address, &mut streams.schedule) {
             scheduler.wake_for_lock(&wakeup);
         }
     }
@@ -95,12 +93,12 @@ impl Sim {
     /// Wakes all threads that wait for a lock, after the lock was released.
     pub(crate) fn pass_lock_to_all(&self, address: usize) {
         let mut scheduler = self.scheduler.borrow_mut();
-        for wakeup in scheduler.wait_lists.all_for_lock(address) {
+        for wakeup in scheduler.wait_lists.all_lock_wakeups(address) {
             scheduler.wake_for_lock(&wakeup);
         }
     }
 
-    /// Makes the current thread switch to this thread at its next operation.
+    /// See [`Scheduler::run_next`].
     pub(crate) fn run_next(&self, slot: Slot) {
         self.scheduler.borrow_mut().run_next(slot);
     }

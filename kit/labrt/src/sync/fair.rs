@@ -40,7 +40,7 @@ impl<T: ?Sized> FairMutex<T> {
     /// Waits until all earlier callers have had the lock, and takes it.
     #[track_caller]
     pub fn lock(&self) -> MutexGuard<'_, T> {
-        if beside::view_time().is_some() {
+        if beside::frozen_time().is_some() {
             return self.mutex.lock(); // A report must not wait.
         }
         sim::scheduling_point(ThreadOperation::Lock);

@@ -18,7 +18,7 @@ use crate::sim::{self, Sim, ThreadOperation};
 pub struct LazyLock<T, F = fn() -> T> {
     init: F,
     real_value: OnceLock<T>,
-    /// By the id of the simulation. No entry is ever removed or replaced.
+    /// Keyed by simulation id. No entry is ever removed or replaced.
     sim_values: Mutex<BTreeMap<u32, Arc<OnceLock<T>>>>,
 }
 
@@ -58,7 +58,7 @@ impl<T, F> LazyLock<T, F> {
 
     /// Returns the cell for the caller's simulation.
     fn cell(&self) -> &OnceLock<T> {
-        let Some(run) = sim::current().map(Sim::id).or(beside::viewed_run()) else {
+        let Some(run) = sim::current().map(Sim::id).or(beside::peeked_sim_id()) else {
             return &self.real_value;
         };
         let mut sim_values = self.sim_values.lock().unwrap_or_else(PoisonError::into_inner);

@@ -25,7 +25,7 @@ impl Drop for WakeOnDrop<'_> {
 }
 
 /// Defines the mapped form of a guard, and the functions that return it.
-macro_rules! mapped {
+macro_rules! mapped_guard {
     ($guard:ident, $mapped:ident $(, $mut:tt)?) => {
         #[doc = concat!("A [`", stringify!($guard), "`] for a part of the value.")]
         #[must_use = "the lock is released immediately if the guard is not kept"]
@@ -95,7 +95,7 @@ macro_rules! mapped {
 
         $(impl<T: ?Sized> DerefMut for $mapped<'_, T> {
             fn deref_mut(&mut self) -> &$mut T {
-                crate::beside::note_change();
+                crate::beside::note_side_effect();
                 &mut self.inner
             }
         })?
@@ -104,6 +104,6 @@ macro_rules! mapped {
     };
 }
 
-mapped!(MutexGuard, MappedMutexGuard, mut);
-mapped!(RwLockReadGuard, MappedRwLockReadGuard);
-mapped!(RwLockWriteGuard, MappedRwLockWriteGuard, mut);
+mapped_guard!(MutexGuard, MappedMutexGuard, mut);
+mapped_guard!(RwLockReadGuard, MappedRwLockReadGuard);
+mapped_guard!(RwLockWriteGuard, MappedRwLockWriteGuard, mut);

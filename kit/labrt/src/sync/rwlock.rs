@@ -24,7 +24,7 @@ pub struct RwLock<T: ?Sized> {
     state: LockState,
     /// Virtual mode: the simulation in which a writer waits for the readers to
     /// leave; 0 means none.
-    writer_waits: AtomicU32,
+    waiting_writer_sim: AtomicU32,
     inner: parking_lot::RwLock<T>,
 }
 
@@ -33,7 +33,7 @@ impl<T> RwLock<T> {
     pub const fn new(value: T) -> Self {
         RwLock {
             state: LockState::new(),
-            writer_waits: AtomicU32::new(0),
+            waiting_writer_sim: AtomicU32::new(0),
             inner: parking_lot::RwLock::new(value),
         }
     }
@@ -83,14 +83,15 @@ impl<T: ?Sized> RwLock<T> {
     /// Whether a writer of the calling simulation waits for the readers to
     /// leave. After the end of the simulation no writer waits, because the
     /// threads are unwound.
-    fn writer_waits(&self) -> bool {
-        sim::current()
-            .is_some_and(|sim| self.writer_waits.load(Relaxed) == sim.id() && sim.is_running())
+    fn has_waiting_writer(&self) -> bool {
+        sim::current().is_some_and(|sim| {
+            self.waiting_writer_sim.load(Relaxed) == sim.id() && sim.is_running()
+        })
     }
 
     /// Takes the lock for a reader, unless a writer waits for it.
     fn try_read_after_writers(&self) -> Option<parking_lot::RwLockReadGuard<'_, T>> {
-        if self.writer_waits() { None } else { self.inner.try_read() }
+        if self.has_waiting_writer() { None } else { self.inner.try_read() }
     }
 
     /// Takes the lock for a writer. If readers hold the lock, records that the
@@ -104,7 +105,7 @@ impl<T: ?Sized> RwLock<T> {
         if readers_inside && self.inner.try_upgradable_read().is_none() {
             return None; // Behind an upgradable reader, a writer does not keep readers out yet.
         }
-        self.writer_waits.store(if readers_inside { sim.id() } else { 0 }, Relaxed);
+        self.waiting_writer_sim.store(if readers_inside { sim.id() } else { 0 }, Relaxed);
         guard
     }
 
@@ -118,7 +119,7 @@ impl<T: ?Sized> RwLock<T> {
     /// Takes the lock exclusively if it is free and no writer waits for it.
     #[track_caller]
     pub fn try_write(&self) -> Option<RwLockWriteGuard<'_, T>> {
-        let guard = self.state.try_acquire(|| match self.writer_waits() {
+        let guard = self.state.try_acquire(|| match self.has_waiting_writer() {
             true => None,
             false => self.inner.try_write(),
         })?;
@@ -148,7 +149,7 @@ impl<T: ?Sized> RwLock<T> {
             && let Some(sim) = sim::current()
         {
             // Readers may wait behind this writer. Other writers register again.
-            self.writer_waits.store(0, Relaxed);
+            self.waiting_writer_sim.store(0, Relaxed);
             sim.pass_lock_to_all(self.state.address());
         }
         Some(RwLockWriteGuard { lock: self, inner: Some(guard?) })
@@ -177,7 +178,7 @@ impl<T: ?Sized> RwLock<T> {
     #[track_caller]
     pub fn is_locked_exclusive(&self) -> bool {
         sim::scheduling_point(ThreadOperation::IsLocked);
-        self.inner.is_locked_exclusive() || self.writer_waits()
+        self.inner.is_locked_exclusive() || self.has_waiting_writer()
     }
 
     /// Like [`read`](Self::read), but overtakes a waiting writer, so a reader may call it.
@@ -266,7 +267,7 @@ impl<T: ?Sized> Deref for RwLockWriteGuard<'_, T> {
 
 impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
-        crate::beside::note_change();
+        crate::beside::note_side_effect();
         self.inner.as_mut().expect(LOCK_HELD)
     }
 }

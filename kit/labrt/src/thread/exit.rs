@@ -12,8 +12,7 @@ impl Exit {
     }
 }
 
-/// Unwinds the calling OS thread, or the coroutine on it, without a panic
-/// message.
+/// Unwinds the calling OS thread or coroutine, without a panic message.
 pub(crate) fn unwind() -> ! {
     panic::resume_unwind(Box::new(Exit::new()))
 }

@@ -22,7 +22,7 @@ pub fn catch_unwind<F: FnOnce() -> R + UnwindSafe, R>(body: F) -> std::thread::R
     if let Some(sim) = sim::current().filter(|_| !was_unwinding) {
         if sim.is_running() {
             sim.end_unwinding();
-        } else if sim.is_ending() {
+        } else if sim.is_tearing_down() {
             // The run has ended while a destructor of this thread waited.
             unwind();
         }

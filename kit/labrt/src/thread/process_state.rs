@@ -22,7 +22,8 @@ pub trait Program: Any + Send + Sync {
     /// Called on `std::process::exit`, or on `abort` if there is no status.
     fn exits(&self, status: Option<i32>, at: &'static Location<'static>);
 
-    /// Called on a panic, which fails the run unless the process is [killed](super::Process::kill).
+    /// Called on a panic. The run fails unless the process is [killed](super::Process::kill) by the
+    /// time this returns.
     fn panics(&self);
 
     /// Called when the test stalls a thread outside framework code, for up to this time.
@@ -37,15 +38,15 @@ impl fmt::Debug for dyn Program {
 
 /// The lifecycle state of a [`Process`](super::Process). Reading it is not a scheduling point.
 #[derive(Debug, Default)]
-pub(crate) struct Life {
+pub(crate) struct ProcessState {
     crashed: AtomicBool,
     shut_down: AtomicBool,
     pub(crate) program: Option<Arc<dyn Program>>,
 }
 
-impl Life {
+impl ProcessState {
     pub(crate) fn with_program(program: Arc<dyn Program>) -> Self {
-        Life { program: Some(program), ..Life::default() }
+        ProcessState { program: Some(program), ..ProcessState::default() }
     }
 
     pub(crate) fn crash(&self) {

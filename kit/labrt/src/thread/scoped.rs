@@ -9,15 +9,14 @@ use parking_lot::Mutex;
 
 use super::exit::Exit;
 use super::process::stop_if_crashed;
-use super::{Builder, JoinHandle, SPAWN_EXPECTATION, Thread, teardown};
+use super::{Builder, JoinHandle, SPAWN_EXPECT_MESSAGE, Thread, teardown};
 use crate::monitor::Monitor;
 use crate::sim::ThreadOperation;
 
-/// The thread counts of a scope.
 #[derive(Debug, Default)]
-struct Threads {
+struct ThreadCounts {
     /// The threads that can still use what they have borrowed.
-    borrowing: usize,
+    running: usize,
     /// The threads that have panicked, and were not joined.
     panicked: usize,
 }
@@ -25,9 +24,9 @@ struct Threads {
 /// Starts threads that end before [`scope`] returns.
 #[derive(Debug)]
 pub struct Scope<'scope, 'env: 'scope> {
-    threads: Arc<Monitor<Threads>>,
+    threads: Arc<Monitor<ThreadCounts>>,
     /// The compiler must not shorten or lengthen these lifetimes.
-    invariant: PhantomData<(&'scope mut &'scope (), &'env mut &'env ())>,
+    invariant_lifetimes: PhantomData<(&'scope mut &'scope (), &'env mut &'env ())>,
 }
 
 /// Calls `body`, and then waits for all threads that it has started in the scope.
@@ -42,18 +41,18 @@ where
 {
     /// Waits if the thread unwinds. The end of a run may unwind it before the others, even
     /// while it waits for them. A wait in a destructor is never cut short.
-    struct WaitIfUnwound<'a>(&'a Monitor<Threads>);
+    struct WaitIfUnwound<'a>(&'a Monitor<ThreadCounts>);
 
     impl Drop for WaitIfUnwound<'_> {
         fn drop(&mut self) {
-            self.0.wait(ThreadOperation::Scope, None, |threads| threads.borrowing == 0);
+            self.0.wait(ThreadOperation::Scope, None, |threads| threads.running == 0);
         }
     }
 
-    let scope = Scope { threads: Arc::default(), invariant: PhantomData };
+    let scope = Scope { threads: Arc::default(), invariant_lifetimes: PhantomData };
     let guard = WaitIfUnwound(&scope.threads);
     let result = body(&scope);
-    scope.threads.wait(ThreadOperation::Scope, None, |threads| threads.borrowing == 0);
+    scope.threads.wait(ThreadOperation::Scope, None, |threads| threads.running == 0);
     mem::forget(guard);
     stop_if_crashed();
     assert!(scope.threads.with(|threads| threads.panicked == 0), "a scoped thread panicked");
@@ -68,7 +67,7 @@ impl<'scope> Scope<'scope, '_> {
         F: FnOnce() -> T + Send + 'scope,
         T: Send + 'scope,
     {
-        Builder::new().pooled().spawn_scoped(self, body).expect(SPAWN_EXPECTATION)
+        Builder::new().pooled().spawn_scoped(self, body).expect(SPAWN_EXPECT_MESSAGE)
     }
 }
 
@@ -123,19 +122,19 @@ impl Job {
     }
 }
 
-/// Counts as one of [`Threads::borrowing`].
-struct BorrowGuard(Arc<Monitor<Threads>>);
+/// Counts as one of [`ThreadCounts::running`].
+struct BorrowGuard(Arc<Monitor<ThreadCounts>>);
 
 impl BorrowGuard {
-    fn new(threads: &Arc<Monitor<Threads>>) -> Self {
-        threads.with(|threads| threads.borrowing += 1);
+    fn new(threads: &Arc<Monitor<ThreadCounts>>) -> Self {
+        threads.with(|threads| threads.running += 1);
         BorrowGuard(Arc::clone(threads))
     }
 }
 
 impl Drop for BorrowGuard {
     fn drop(&mut self) {
-        self.0.update(|threads| threads.borrowing -= 1);
+        self.0.update(|threads| threads.running -= 1);
     }
 }
 
@@ -143,7 +142,7 @@ impl Drop for BorrowGuard {
 pub struct ScopedJoinHandle<'scope, T> {
     handle: JoinHandle<()>,
     value: Arc<Mutex<Option<T>>>,
-    threads: &'scope Monitor<Threads>,
+    threads: &'scope Monitor<ThreadCounts>,
 }
 
 impl<T> ScopedJoinHandle<'_, T> {

@@ -29,19 +29,19 @@ pub(crate) fn block_if_tearing_down() {
     }
 }
 
-/// Handles a join of a thread that left no result. `unit` is [`unit_value`].
+/// Handles a join of a thread that left no result. `fallback` supplies one during teardown.
 #[cold]
 pub(super) fn recover_join<T>(
     error: Box<dyn Any + Send>,
-    unit: fn() -> Option<T>,
+    fallback: fn() -> Option<T>,
 ) -> std::thread::Result<T> {
     if !is_tearing_down() {
         return Err(error);
     }
-    Ok(unit().unwrap_or_else(|| process::block_forever()))
+    Ok(fallback().unwrap_or_else(|| process::block_forever()))
 }
 
-/// Returns `()` if that is the type `T`.
-pub(super) fn unit_value<T: 'static>() -> Option<T> {
+/// Returns `Some(())` if `T` is `()`, and `None` otherwise.
+pub(super) fn value_if_unit_type<T: 'static>() -> Option<T> {
     (&mut Some(()) as &mut dyn Any).downcast_mut().and_then(Option::take)
 }

@@ -17,9 +17,9 @@ pub(crate) struct Trace {
     events: Option<Vec<Event>>,
     /// The latest events, for reports. This is a ring buffer. Its entries are
     /// small, because most of the cost of a trace is writing to memory.
-    latest: Vec<EventSummary>,
-    /// The index of the oldest event in `latest`.
-    oldest: usize,
+    recent_events: Vec<EventSummary>,
+    /// The index of the oldest event in `recent_events`.
+    oldest_index: usize,
 }
 
 /// The kind and the source line of an event.
@@ -27,8 +27,8 @@ pub(crate) type EventSummary = (&'static Kind, &'static Location<'static>);
 
 impl Trace {
     pub(crate) fn new(keep_all: bool) -> Self {
-        let (events, latest) = (keep_all.then(Vec::new), Vec::with_capacity(RING_CAPACITY));
-        Trace { hash: 0, count: 0, events, latest, oldest: 0 }
+        let (events, recent_events) = (keep_all.then(Vec::new), Vec::with_capacity(RING_CAPACITY));
+        Trace { hash: 0, count: 0, events, recent_events, oldest_index: 0 }
     }
 
     /// Adds an event, whose fields have these `numbers`.
@@ -41,18 +41,16 @@ impl Trace {
         numbers: &[u64],
         site: &'static Location<'static>,
     ) {
-        self.mix(u64::from(thread));
-        self.mix(nanos);
-        self.mix(kind.hash());
-        numbers.iter().for_each(|&number| self.mix(number));
+        self.mix_into_hash(u64::from(thread));
+        self.mix_into_hash(nanos);
+        self.mix_into_hash(kind.hash());
+        numbers.iter().for_each(|&number| self.mix_into_hash(number));
         self.push_to_ring((kind, site));
         self.count += 1;
     }
 
-    /// Stores all details of an event, if the run keeps all events. Call
-    /// [`push`](Self::push) first: it adds the event to the hash and to the
-    /// latest events.
-    pub(crate) fn keep(&mut self, event: &Event) {
+    /// Stores the event if the run keeps all events. Call [`push`](Self::push) first, to hash it.
+    pub(crate) fn store_full_event(&mut self, event: &Event) {
         if let Some(events) = &mut self.events {
             events.push(*event);
         }
@@ -65,19 +63,20 @@ impl Trace {
     }
 
     #[inline]
-    fn push_to_ring(&mut self, latest: EventSummary) {
-        if self.latest.len() < RING_CAPACITY {
-            self.latest.push(latest);
+    fn push_to_ring(&mut self, recent_events: EventSummary) {
+        if self.recent_events.len() < RING_CAPACITY {
+            self.recent_events.push(recent_events);
             return;
         }
-        self.latest[self.oldest] = latest;
-        self.oldest = if self.oldest + 1 == RING_CAPACITY { 0 } else { self.oldest + 1 };
+        self.recent_events[self.oldest_index] = recent_events;
+        self.oldest_index =
+            if self.oldest_index + 1 == RING_CAPACITY { 0 } else { self.oldest_index + 1 };
     }
 
     /// Mixes a word into the hash by one step of FxHash, which is cheap and
     /// covers every bit.
     #[inline]
-    fn mix(&mut self, word: u64) {
+    fn mix_into_hash(&mut self, word: u64) {
         self.hash = (self.hash.rotate_left(5) ^ word).wrapping_mul(0x517c_c1b7_2722_0a95);
     }
 
@@ -90,8 +89,8 @@ impl Trace {
     }
 
     /// The latest events, in no particular order.
-    pub(crate) fn latest(&self) -> &[EventSummary] {
-        &self.latest
+    pub(crate) fn recent_events(&self) -> &[EventSummary] {
+        &self.recent_events
     }
 
     /// Returns all events, if the run kept them.
@@ -123,7 +122,7 @@ mod tests {
         };
         let push = |trace: &mut Trace, event: &Event| {
             trace.push(event.nanos, event.thread, event.kind, &event.numbers, site);
-            trace.keep(event);
+            trace.store_full_event(event);
         };
         let [ring, all] = [false, true].map(|keep_all| {
             let mut trace = Trace::new(keep_all);
@@ -131,7 +130,7 @@ mod tests {
             trace
         });
         assert_eq!((ring.hash(), ring.count()), (all.hash(), all.count()));
-        assert_eq!(ring.latest(), vec![(Late::KIND, site); RING_CAPACITY]);
+        assert_eq!(ring.recent_events(), vec![(Late::KIND, site); RING_CAPACITY]);
         assert!(ring.into_events().is_empty());
         let events = all.into_events();
         assert!(events.len() == 25_000 && events[9].same(&event(9)));

@@ -1,4 +1,4 @@
-//! The heartbeat of a simulation, which the watchdog checks.
+//! A progress counter that lets the watchdog thread detect a stuck simulation.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
@@ -18,7 +18,7 @@ pub(crate) struct Heartbeat {
     /// The [`OsThread`] that runs the simulation now.
     thread: AtomicU32,
     pub(super) is_over: AtomicBool,
-    pub(super) test: String,
+    pub(super) test_name: String,
     pub(super) seed: u64,
     /// The variables that replay the run.
     pub(super) replay_vars: String,
@@ -27,8 +27,7 @@ pub(crate) struct Heartbeat {
     pub(super) stuck_after: Duration,
     /// Whether the run was reported before; if so, the watchdog prints nothing.
     pub(super) replay: bool,
-    /// Whether an observer reports the failure of the run.
-    observed: bool,
+    has_observer: bool,
     /// The stack overflow that the simulation has reported, if there was one.
     pub(super) overflow: OnceLock<Overflow>,
     /// The observer's callback, which is called once.
@@ -39,7 +38,7 @@ impl Heartbeat {
     /// Creates the heartbeat of a simulation that the calling OS thread is
     /// about to run.
     pub(super) fn new(
-        test: &str,
+        test_name: &str,
         config: &Config,
         replay: bool,
         on_stuck: Option<OnStuck>,
@@ -48,12 +47,12 @@ impl Heartbeat {
             beats: AtomicU64::new(0),
             thread: AtomicU32::new(OsThread::current().0),
             is_over: AtomicBool::new(false),
-            test: test.into(),
+            test_name: test_name.into(),
             seed: config.seed,
             replay_vars: config.replay_vars(),
             stuck_after: config.watchdog,
             replay,
-            observed: on_stuck.is_some(),
+            has_observer: on_stuck.is_some(),
             overflow: OnceLock::new(),
             on_stuck: Mutex::new(on_stuck),
         }
@@ -70,12 +69,10 @@ impl Heartbeat {
         self.replay
     }
 
-    /// Whether an observer reports the failure of the run.
-    pub(crate) fn is_observed(&self) -> bool {
-        self.observed
+    pub(crate) fn has_observer(&self) -> bool {
+        self.has_observer
     }
 
-    /// Records that the simulation now runs on the calling OS thread.
     pub(crate) fn bind_to_current_thread(&self) {
         self.thread.store(OsThread::current().0, Relaxed);
     }
@@ -93,8 +90,7 @@ impl Heartbeat {
     /// Asks the watchdog to report a stack overflow and to end the process.
     /// Returns false if the run was already reported.
     pub(crate) fn report_overflow(&self, overflow: Overflow) -> bool {
-        // If another thread has locked `on_stuck`, that thread is about to
-        // report the run.
+        // A thread that has locked `on_stuck` is about to report the run.
         let will_report = self.on_stuck.try_lock().is_none_or(|on_stuck| on_stuck.is_some());
         will_report && self.overflow.set(overflow).is_ok()
     }

@@ -103,7 +103,7 @@ fn timed_operations_wait_until_their_timeout() {
 }
 
 #[test]
-fn try_operations_meet_a_waiting_partner() {
+fn try_operations_pair_with_a_blocked_peer() {
     in_all_modes(|| {
         let (tx, rx) = bounded(0);
         assert_eq!(tx.try_send(0), Err(TrySendError::Full(0)));

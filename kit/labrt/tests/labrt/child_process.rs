@@ -3,7 +3,7 @@
 use std::process::{Command, Output};
 
 /// The name of an environment variable that only the child has.
-const IS_CHILD: &str = "LABRT_INNER_TEST";
+const CHILD_ENV_VAR: &str = "LABRT_INNER_TEST";
 
 /// The output and exit status of a child.
 pub(crate) struct ChildOutput {
@@ -51,13 +51,15 @@ pub(crate) fn in_child(
     variables: &[(&str, &str)],
     inner: impl FnOnce(),
 ) -> Option<ChildOutput> {
-    if std::env::var_os(IS_CHILD).is_some() {
+    if std::env::var_os(CHILD_ENV_VAR).is_some() {
         inner();
         return None;
     }
     let (_, module) = module.split_once("::").expect("a test is in a module");
     let mut command = Command::new(std::env::current_exe().expect("the test binary has a path"));
-    command.args([&format!("{module}::{name}"), "--exact", "--test-threads=1"]).env(IS_CHILD, "1");
+    command
+        .args([&format!("{module}::{name}"), "--exact", "--test-threads=1"])
+        .env(CHILD_ENV_VAR, "1");
     for (variable, _) in std::env::vars().filter(|(name, _)| name.starts_with("LAB_")) {
         command.env_remove(variable);
     }

@@ -144,7 +144,7 @@ fn a_writer_gets_in_among_overlapping_readers() {
 
 /// A writer that is unwound at the end of the run no longer blocks readers.
 #[test]
-fn a_destructor_can_read_after_the_end() {
+fn a_destructor_can_read_lock_during_teardown() {
     struct ReadsOnDrop(Arc<RwLock<()>>);
     impl Drop for ReadsOnDrop {
         fn drop(&mut self) {
@@ -237,34 +237,34 @@ fn notifications_starve_nobody() {
 /// The channels that exchange one token.
 #[derive(Clone)]
 struct TokenChannels {
-    take: Receiver<()>,
-    give: Sender<()>,
+    rx: Receiver<()>,
+    tx: Sender<()>,
 }
 
-/// Starts a thread that gives away the token when somebody waits for it.
+/// Starts a thread that hands out the token whenever a thread waits for it.
 fn token_by_rendezvous() -> TokenChannels {
-    let ((offer, take), (give, back)) = (bounded(0), bounded(0));
+    let ((offer, rx), (tx, back)) = (bounded(0), bounded(0));
     thread::spawn(move || while offer.send(()).is_ok() && back.recv().is_ok() {});
-    TokenChannels { take, give }
+    TokenChannels { rx, tx }
 }
 
 fn token_in_a_buffer() -> TokenChannels {
-    let (give, take) = unbounded();
-    give.send(()).unwrap();
-    TokenChannels { take, give }
+    let (tx, rx) = unbounded();
+    tx.send(()).unwrap();
+    TokenChannels { rx, tx }
 }
 
 fn hold_token(token: &TokenChannels, body: &mut dyn FnMut()) {
-    token.take.recv().unwrap();
+    token.rx.recv().unwrap();
     body();
-    token.give.send(()).unwrap();
+    token.tx.send(()).unwrap();
 }
 
-fn hold_selected_token(token: &TokenChannels, body: &mut dyn FnMut()) {
+fn hold_token_via_select(token: &TokenChannels, body: &mut dyn FnMut()) {
     let nothing = never::<()>();
-    select! { recv(token.take) -> got => got.unwrap(), recv(nothing) -> _ => unreachable!() }
+    select! { recv(token.rx) -> got => got.unwrap(), recv(nothing) -> _ => unreachable!() }
     body();
-    select! { send(token.give, ()) -> sent => sent.unwrap(), recv(nothing) -> _ => unreachable!() }
+    select! { send(token.tx, ()) -> sent => sent.unwrap(), recv(nothing) -> _ => unreachable!() }
 }
 
 /// Uses the one slot of a buffer as a lock.
@@ -274,7 +274,7 @@ fn hold_slot((lock, unlock): &(Sender<()>, Receiver<()>), body: &mut dyn FnMut()
     unlock.recv().unwrap();
 }
 
-fn hold_selected_slot((lock, unlock): &(Sender<()>, Receiver<()>), body: &mut dyn FnMut()) {
+fn hold_slot_via_select((lock, unlock): &(Sender<()>, Receiver<()>), body: &mut dyn FnMut()) {
     let nothing = never::<()>();
     select! { send(lock, ()) -> sent => sent.unwrap(), recv(nothing) -> _ => unreachable!() }
     body();
@@ -283,11 +283,11 @@ fn hold_selected_slot((lock, unlock): &(Sender<()>, Receiver<()>), body: &mut dy
 
 #[test]
 fn channels_starve_nobody() {
-    for hold in [hold_token, hold_selected_token] {
+    for hold in [hold_token, hold_token_via_select] {
         assert_no_starvation(&[8], token_by_rendezvous, hold);
         assert_no_starvation(&[8], token_in_a_buffer, hold);
     }
-    for hold in [hold_slot, hold_selected_slot] {
+    for hold in [hold_slot, hold_slot_via_select] {
         assert_no_starvation(&[8], || bounded(1), hold);
     }
 }
@@ -315,13 +315,13 @@ fn release_and_retake<R: Clone + Send + 'static>(resource: &R, hold: fn(&R, &mut
 #[test]
 fn a_message_can_be_taken_from_a_woken_receiver() {
     assert_can_deadlock(|| release_and_retake(&token_in_a_buffer(), hold_token));
-    assert_can_deadlock(|| release_and_retake(&token_in_a_buffer(), hold_selected_token));
+    assert_can_deadlock(|| release_and_retake(&token_in_a_buffer(), hold_token_via_select));
 }
 
 #[test]
 fn a_slot_can_be_taken_from_a_woken_sender() {
     assert_can_deadlock(|| release_and_retake(&bounded(1), hold_slot));
-    assert_can_deadlock(|| release_and_retake(&bounded(1), hold_selected_slot));
+    assert_can_deadlock(|| release_and_retake(&bounded(1), hold_slot_via_select));
 }
 
 /// The ready arms have equal chances, whatever their order.

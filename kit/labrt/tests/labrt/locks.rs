@@ -210,7 +210,7 @@ fn a_notification_without_waiting_threads_is_lost() {
 }
 
 #[test]
-fn a_timed_wait_ends_in_time() {
+fn condvar_waits_time_out() {
     in_all_modes(|| {
         let shared = Arc::new((Mutex::new(false), Condvar::new()));
         let start = Instant::now();
@@ -237,7 +237,7 @@ fn a_timed_wait_ends_in_time() {
 }
 
 #[test]
-fn a_wait_without_end_is_a_deadlock() {
+fn an_infinite_timeout_is_a_deadlock() {
     let run = crate::modes::simulate(0, || {
         let (mutex, condvar) = (Mutex::new(()), Condvar::new());
         condvar.wait_for(&mut mutex.lock(), Duration::MAX);

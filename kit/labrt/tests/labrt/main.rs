@@ -9,7 +9,7 @@ extern crate real_parking_lot as parking_lot;
 
 mod channels;
 mod child_process;
-mod cycles;
+mod deadlocks;
 mod determinism;
 mod examples;
 mod fairness;

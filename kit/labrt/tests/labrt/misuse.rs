@@ -145,27 +145,28 @@ fn a_lock_held_outside_panics_in_a_simulation() {
 /// another simulation to release it.
 #[test]
 fn a_static_lock_held_by_another_simulation_panics() {
-    static SHARED: Mutex<u32> = Mutex::new(0);
+    static SHARED_MUTEX: Mutex<u32> = Mutex::new(0);
     for seed in 0..10 {
         simulate(seed, || {
-            let threads: Vec<_> = (0..4).map(|_| thread::spawn(|| *SHARED.lock() += 1)).collect();
+            let threads: Vec<_> =
+                (0..4).map(|_| thread::spawn(|| *SHARED_MUTEX.lock() += 1)).collect();
             threads.into_iter().for_each(|thread| thread.join().unwrap());
         })
         .result
         .unwrap();
     }
-    assert_eq!(*SHARED.lock(), 40);
+    assert_eq!(*SHARED_MUTEX.lock(), 40);
     let (held, is_held) = crossbeam_channel::bounded(0);
     let (release, is_released) = crossbeam_channel::bounded::<()>(0);
     let holder = std::thread::spawn(move || {
         simulate(1, move || {
-            let _guard = SHARED.lock();
+            let _guard = SHARED_MUTEX.lock();
             held.send(()).unwrap();
             let _ = is_released.recv();
         })
     });
     is_held.recv().unwrap();
-    let message = panic_message(|| drop(SHARED.lock()));
+    let message = panic_message(|| drop(SHARED_MUTEX.lock()));
     assert!(message.contains("tests must not share locks, not even static ones"), "{message}");
     drop(release);
     holder.join().unwrap().result.unwrap();

@@ -1,4 +1,4 @@
-//! Runs a body in real mode and under both virtual engines.
+//! Helpers that run a test body in real time and under both simulator engines.
 
 use labrt::time::Duration;
 use labrt::{Clock, Config, Engine, Run, run};
@@ -7,7 +7,6 @@ use labrt::{Clock, Config, Engine, Run, run};
 /// but short enough for fast tests.
 pub(crate) const MS: Duration = Duration::from_millis(1);
 
-/// The number of seeds for the coroutine engine.
 const CORO_SEEDS: u64 = 40;
 
 /// The number of seeds for the OS-thread engine, which is much slower.

@@ -18,7 +18,7 @@ use crate::child_process::in_child;
 use crate::modes::MS;
 
 /// Returns the failures of a body in real mode and under both engines.
-pub(crate) fn failures(body: fn()) -> [Failure; 3] {
+pub(crate) fn failures_by_mode(body: fn()) -> [Failure; 3] {
     let configs = [
         Config { clock: Clock::Real, ..Config::default() },
         Config::default(),
@@ -29,7 +29,7 @@ pub(crate) fn failures(body: fn()) -> [Failure; 3] {
 
 #[test]
 fn a_failed_assertion_fails_the_run() {
-    for failure in failures(|| assert_eq!(1 + 1, 3, "sums")) {
+    for failure in failures_by_mode(|| assert_eq!(1 + 1, 3, "sums")) {
         assert!(failure.message.contains("sums"), "{failure}");
         assert!(failure.location.unwrap().contains("panics.rs:"));
     }
@@ -48,7 +48,7 @@ fn a_panic_in_a_detached_thread_fails_the_run() {
             .unwrap();
         let _ = idle.recv_timeout(Duration::from_secs(60));
     };
-    for failure in failures(body) {
+    for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "number 7");
         assert!(failure.thread.contains("crasher"), "{failure}");
         assert!(failure.time >= 3 * MS && failure.time < Duration::from_secs(50), "{failure}");
@@ -64,7 +64,7 @@ fn a_panic_in_a_job_fails_the_run() {
         thread::go("handler", || panic!("no such method"));
         thread::sleep(Duration::from_secs(60));
     };
-    for failure in failures(body) {
+    for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "no such method");
     }
 }
@@ -118,7 +118,7 @@ fn a_caught_panic_fails_the_run() {
         assert!(caught.is_err());
         thread::sleep(Duration::from_secs(60));
     };
-    for failure in failures(body) {
+    for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "swallowed");
     }
 }
@@ -154,7 +154,7 @@ fn resume_unwind_fails_the_run() {
 
 #[test]
 fn a_body_that_exits_fails_the_run() {
-    for failure in failures(|| thread::exit()) {
+    for failure in failures_by_mode(|| thread::exit()) {
         assert!(failure.message.contains("before it returned"), "{failure}");
     }
 }

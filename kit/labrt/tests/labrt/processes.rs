@@ -9,7 +9,7 @@ use labrt::thread::{self, Process};
 use labrt::{Config, run, select};
 
 use crate::modes::{MS, in_all_modes};
-use crate::panics::failures;
+use crate::panics::failures_by_mode;
 
 /// Operations that block briefly.
 const SHORT_WAITS: [fn(); 7] = [
@@ -148,9 +148,9 @@ fn after_a_shutdown_a_panic_in_a_different_process_fails_the_run() {
         assert!(thread::spawn(|| thread::shut_down()).join().is_err());
         then();
     }
-    let in_body = failures(|| after_shutdown(|| panic!("it counts")));
+    let in_body = failures_by_mode(|| after_shutdown(|| panic!("it counts")));
     let in_thread =
-        failures(|| after_shutdown(|| _ = thread::spawn(|| panic!("it counts")).join()));
+        failures_by_mode(|| after_shutdown(|| _ = thread::spawn(|| panic!("it counts")).join()));
     for failure in in_body.into_iter().chain(in_thread) {
         assert_eq!(failure.message, "it counts");
     }

@@ -38,7 +38,7 @@ pub(crate) fn assert_message_contains(failure: &Failure, parts: &[&str]) {
 /// Starts a thread that holds a lock while it waits for a message, and two threads that
 /// wait for the lock. For each other operation that can wait, also starts a thread that
 /// waits in it.
-fn all_threads_wait() {
+fn block_all_threads() {
     let one = Arc::new(Mutex::new(()));
     let spawn_named = |name: &str, body: Box<dyn FnOnce() + Send>| {
         thread::Builder::new().name(name).spawn(body).unwrap()
@@ -93,7 +93,7 @@ fn lock_later(mutex: &Mutex<()>) {
 
 #[test]
 fn a_deadlock_names_every_thread() {
-    let failure = expect_failure(&Config { seed: 5, ..Config::default() }, all_threads_wait);
+    let failure = expect_failure(&Config { seed: 5, ..Config::default() }, block_all_threads);
     assert_eq!((failure.thread.as_str(), &failure.location), ("scheduler", &None));
     assert!(failure.time >= SECOND);
     assert_message_contains(
@@ -133,8 +133,8 @@ fn a_report_names_the_holder_of_a_lock() {
         ") while it waits in Receiver::recv at kit/labrt/tests/labrt/reports.rs:",
         "\n2 threads wait for this lock, the first for 0.0 s",
     ];
-    assert_notes_contain(&Config::default(), all_threads_wait, &lock);
-    let failure = expect_failure(&Config::default(), all_threads_wait);
+    assert_notes_contain(&Config::default(), block_all_threads, &lock);
+    let failure = expect_failure(&Config::default(), block_all_threads);
     assert_message_contains(
         &failure,
         &["held by #1 since kit/labrt/tests/labrt/reports.rs:", "(and 1 more like this)"],
@@ -146,7 +146,7 @@ fn a_report_names_the_holder_of_a_lock() {
 fn deadlock_backtraces_show_the_calls() {
     let config = Config { backtrace: true, ..Config::default() };
     for engine in [Engine::Coro, Engine::Os] {
-        let backtraces = run(&Config { engine, ..config.clone() }, all_threads_wait).backtraces;
+        let backtraces = run(&Config { engine, ..config.clone() }, block_all_threads).backtraces;
         let left = backtraces.iter().find(|one| one.thread.starts_with("'left' #1 spawned at "));
         let frames = &left.expect("every thread that waits has a backtrace").frames;
         for part in [
@@ -272,23 +272,23 @@ fn simulations_with_many_threads_wait_for_each_other() {
 }
 
 #[expect(unconditional_recursion, reason = "the test needs an endless recursion")]
-fn recurses(depth: u64) -> u64 {
-    std::hint::black_box(recurses(std::hint::black_box(depth + 1)) + 1)
+fn recurse_forever(depth: u64) -> u64 {
+    std::hint::black_box(recurse_forever(std::hint::black_box(depth + 1)) + 1)
 }
 
 #[expect(unconditional_recursion, reason = "the test needs an endless recursion")]
-fn recurses_with_operations(mutex: &Mutex<u64>) {
+fn recurse_and_lock(mutex: &Mutex<u64>) {
     *mutex.lock() += 1;
-    recurses_with_operations(mutex);
+    recurse_and_lock(mutex);
     *mutex.lock() -= 1;
 }
 
 /// Overflows the stack. The overflow happens inside the allocator, because the
 /// allocator's stack frames are larger than those of this function.
 #[expect(unconditional_recursion, reason = "the test needs an endless recursion")]
-fn recurses_with_memory(bytes: usize) -> usize {
+fn recurse_and_allocate(bytes: usize) -> usize {
     let memory = std::hint::black_box(vec![1_u8; 2000 + bytes % 50_000]);
-    recurses_with_memory(bytes + 37) + memory.len()
+    recurse_and_allocate(bytes + 37) + memory.len()
 }
 
 /// Runs a body that overflows the stack of a thread named `deep`.
@@ -308,13 +308,13 @@ fn assert_overflows(name: &str, body: fn()) {
 
 #[test]
 fn a_stack_overflow_is_reported() {
-    assert_overflows("a_stack_overflow_is_reported", || _ = recurses(0));
+    assert_overflows("a_stack_overflow_is_reported", || _ = recurse_forever(0));
 }
 
 #[test]
 fn a_stack_overflow_with_operations_is_reported() {
     assert_overflows("a_stack_overflow_with_operations_is_reported", || {
-        recurses_with_operations(&Mutex::new(0));
+        recurse_and_lock(&Mutex::new(0));
     });
 }
 
@@ -322,7 +322,7 @@ fn a_stack_overflow_with_operations_is_reported() {
 #[test]
 fn a_stack_overflow_in_the_allocator_is_reported() {
     assert_overflows("a_stack_overflow_in_the_allocator_is_reported", || {
-        _ = recurses_with_memory(0);
+        _ = recurse_and_allocate(0);
     });
 }
 
@@ -331,7 +331,7 @@ fn a_stack_overflow_in_the_allocator_is_reported() {
 #[cfg(unix)]
 #[test]
 fn a_signal_handler_has_room_for_large_frames() {
-    extern "C" fn handle(_: libc::c_int) {
+    extern "C" fn signal_handler(_: libc::c_int) {
         std::hint::black_box(&mut [1_u8; 48 * 1024]);
     }
     let output =
@@ -340,7 +340,7 @@ fn a_signal_handler_has_room_for_large_frames() {
             let raised = run(&Config::default(), || unsafe {
                 let mut action: libc::sigaction = std::mem::zeroed();
                 action.sa_flags = libc::SA_ONSTACK;
-                action.sa_sigaction = handle as *const () as usize;
+                action.sa_sigaction = signal_handler as *const () as usize;
                 libc::sigaction(libc::SIGALRM, &action, std::ptr::null_mut());
                 libc::raise(libc::SIGALRM)
             });
@@ -357,7 +357,7 @@ fn a_signal_handler_has_room_for_large_frames() {
 fn std_reports_a_stack_overflow_of_an_os_thread() {
     let name = "std_reports_a_stack_overflow_of_an_os_thread";
     let output = in_child(module_path!(), name, &[("LAB_ENGINE", "os")], || {
-        let _ = run(Config::from_env(), || thread::spawn(|| recurses(0)).join());
+        let _ = run(Config::from_env(), || thread::spawn(|| recurse_forever(0)).join());
     });
     if let Some(output) = output {
         output.assert_aborted_with(&["has overflowed its stack"]);

@@ -81,9 +81,9 @@ fn defaults_run_when_nothing_is_ready() {
 /// A sender in a `select!` meets every kind of receiver on an unbuffered
 /// channel.
 #[test]
-fn a_selecting_sender_meets_every_receiver() {
+fn a_send_arm_pairs_with_every_kind_of_receive() {
     type RecvFn = fn(&Receiver<u32>) -> u32;
-    fn by_select(rx: &Receiver<u32>) -> u32 {
+    fn recv_by_select(rx: &Receiver<u32>) -> u32 {
         let nothing = never::<u32>();
         select! { recv(rx) -> got => got.unwrap(), recv(nothing) -> _ => unreachable!() }
     }
@@ -96,8 +96,12 @@ fn a_selecting_sender_meets_every_receiver() {
         }
     }
     in_all_modes(|| {
-        let receivers: [RecvFn; 4] =
-            [|rx| rx.recv().unwrap(), |rx| rx.recv_timeout(MINUTE).unwrap(), by_polling, by_select];
+        let receivers: [RecvFn; 4] = [
+            |rx| rx.recv().unwrap(),
+            |rx| rx.recv_timeout(MINUTE).unwrap(),
+            by_polling,
+            recv_by_select,
+        ];
         for recv in receivers {
             let (tx, rx) = bounded(0);
             let handle = thread::spawn(move || {
@@ -119,7 +123,7 @@ fn a_selecting_sender_meets_every_receiver() {
 
 /// A receiver in a `select!` meets every kind of sender.
 #[test]
-fn a_selecting_receiver_meets_every_sender() {
+fn a_recv_arm_pairs_with_every_kind_of_send() {
     type SendFn = fn(&Sender<u32>, u32);
     fn by_polling(tx: &Sender<u32>, n: u32) {
         while tx.try_send(n).is_err() {
@@ -220,7 +224,7 @@ fn temporaries_and_patterns_work() {
 
 #[test]
 fn arms_may_break_continue_and_return() {
-    fn first_error(rx: &Receiver<Result<u32, String>>) -> Result<u32, String> {
+    fn sum_evens_until_error(rx: &Receiver<Result<u32, String>>) -> Result<u32, String> {
         let mut sum = 0;
         let total = loop {
             select! {
@@ -243,8 +247,8 @@ fn arms_may_break_continue_and_return() {
         tx.send(Err("bad".to_string())).unwrap();
         tx.send(Ok(6)).unwrap();
         drop(tx);
-        assert_eq!(first_error(&rx), Err("bad".into()));
-        assert_eq!(first_error(&rx), Ok(6));
+        assert_eq!(sum_evens_until_error(&rx), Err("bad".into()));
+        assert_eq!(sum_evens_until_error(&rx), Ok(6));
     });
 }
 
@@ -362,7 +366,7 @@ fn a_free_slot_goes_to_a_waiting_sender() {
 }
 
 #[test]
-fn leaving_select_inside_a_message_panics() {
+fn returning_from_a_send_expression_panics() {
     fn return_from_send_arm(tx: &Sender<u32>) -> Option<()> {
         select! { send(tx, None?) -> _ => {} }
         Some(())
@@ -379,7 +383,7 @@ fn leaving_select_inside_a_message_panics() {
 /// If a sender exits while it evaluates its message, the receiver that waits
 /// for this message can receive from another sender.
 #[test]
-fn an_exit_inside_a_message_frees_the_partner() {
+fn exit_in_a_send_expression_frees_the_receiver() {
     fn sleep_and_exit() -> u32 {
         thread::sleep(MS);
         thread::exit()

@@ -60,7 +60,7 @@ fn a_real_sleep_is_reported() {
     assert_reported("a_real_sleep_is_reported", "sleeps_for_real", sleeps_for_real, SLEEP_REPORT);
 }
 
-/// Each sleep is short, so the simulation continues all the time.
+/// Each sleep is short, so the simulation keeps making progress.
 fn ticks_for_real() {
     loop {
         thread::yield_now();
@@ -85,7 +85,7 @@ fn naps_for_real() {
 }
 
 /// The watchdog decides after its fourth check, at 200 ms. Then the first nap is over.
-fn naps_and_works() {
+fn alternate_sleep_and_work() {
     loop {
         naps_for_real();
         let start = outside(std::time::Instant::now);
@@ -100,7 +100,7 @@ fn a_report_between_sleeps_shows_the_sleep() {
     assert_reported(
         "a_report_between_sleeps_shows_the_sleep",
         "naps_for_real",
-        naps_and_works,
+        alternate_sleep_and_work,
         SLEEP_REPORT,
     );
 }
@@ -137,7 +137,7 @@ fn a_crossbeam_receive_is_reported() {
     );
 }
 
-/// The blocks are too large for the cache of a thread, so the allocator takes its lock.
+/// The blocks are too large for the per-thread cache, so the allocator takes its lock.
 #[inline(never)]
 fn allocates() {
     loop {

@@ -35,7 +35,7 @@ fn every_thread_has_its_own_value() {
     });
 }
 
-/// A value of a cell is accessible while other threads run.
+/// A borrow stays valid while other threads run.
 #[test]
 fn a_borrowed_value_stays_with_its_thread() {
     in_all_modes(|| {

@@ -4,7 +4,7 @@ use super::{
     Arm, ArmChoice, ChoiceOf, ChosenArm, Order, SelectedOperation, SimOf, TicketOf, WaitLimit,
 };
 use crate::channel::panic_wrong_mode;
-use crate::sim::{self, Sim, ThreadOperation, Ticket, Wake};
+use crate::sim::{self, Sim, ThreadOperation, WaitTicket, WakeReason};
 use crate::thread::process::stop_if_crashed;
 
 /// A wait for several channels.
@@ -20,7 +20,7 @@ impl<'a> SelectWait<'_, 'a> {
     /// Chooses an arm, which the caller must complete.
     #[track_caller]
     pub(in crate::channel) fn select(&self) -> Option<SelectedOperation<'a>> {
-        let chosen = match self.simulation() {
+        let chosen = match self.checked_sim() {
             Some(sim) => self.select_simulated(sim),
             None => self.select_real(),
         };
@@ -34,7 +34,7 @@ impl<'a> SelectWait<'_, 'a> {
     /// Returns the position of an arm that is ready, and reserves nothing.
     #[track_caller]
     pub(in crate::channel) fn ready(&self) -> Option<usize> {
-        let ready = match (self.simulation(), self.limit) {
+        let ready = match (self.checked_sim(), self.limit) {
             (Some(sim), _) => self.ready_simulated(sim),
             (None, WaitLimit::Forever) => Some(self.crossbeam_select().ready()),
             (None, WaitLimit::None) => self.crossbeam_select().try_ready().ok(),
@@ -46,7 +46,7 @@ impl<'a> SelectWait<'_, 'a> {
 
     /// Returns the caller's simulation. Panics if a channel does not belong to it.
     #[track_caller]
-    fn simulation(&self) -> Option<&'static Sim> {
+    fn checked_sim(&self) -> Option<&'static Sim> {
         let sim = sim::current();
         for (what, sim_id) in self.arms.iter().map(|arm| arm.made_in()) {
             if sim_id != sim.map(Sim::id) {
@@ -76,13 +76,13 @@ impl<'a> SelectWait<'_, 'a> {
 
     #[track_caller]
     fn select_simulated(&self, sim: &Sim) -> Option<SelectedOperation<'a>> {
-        let timeout_at = self.begin(sim);
+        let timeout_at = self.begin_wait(sim);
         loop {
             if let Some(arm) = self.choose_ready(sim) {
                 return reserve_arm(self.arms, arm, ArmChoice::Ready(sim));
             }
             let (ticket, wake) = self.block(sim, timeout_at, Arm::register)?;
-            if let Wake::Claimed(arm) = wake
+            if let WakeReason::Claimed(arm) = wake
                 && let Some(operation) = reserve_arm(self.arms, arm, ArmChoice::Claimed(ticket))
             {
                 return Some(operation);
@@ -92,7 +92,7 @@ impl<'a> SelectWait<'_, 'a> {
 
     #[track_caller]
     fn ready_simulated(&self, sim: &Sim) -> Option<usize> {
-        let timeout_at = self.begin(sim);
+        let timeout_at = self.begin_wait(sim);
         loop {
             if let Some(arm) = self.choose_ready(sim) {
                 return Some(arm);
@@ -103,7 +103,7 @@ impl<'a> SelectWait<'_, 'a> {
 
     /// Marks the scheduling point, and returns the time at which the wait times out.
     #[track_caller]
-    fn begin(&self, sim: &Sim) -> Option<u64> {
+    fn begin_wait(&self, sim: &Sim) -> Option<u64> {
         sim.scheduling_point(self.operation);
         match self.limit {
             WaitLimit::Forever => None,
@@ -128,11 +128,11 @@ impl<'a> SelectWait<'_, 'a> {
         sim: &Sim,
         timeout_at: Option<u64>,
         register: fn(&(dyn Arm + 'a), TicketOf, usize),
-    ) -> Option<(Ticket, Wake)> {
+    ) -> Option<(WaitTicket, WakeReason)> {
         if timeout_at.is_some_and(|moment| sim.now() >= moment) {
             return None;
         }
-        let ticket = sim.open_wait();
+        let ticket = sim.new_ticket();
         self.arms.iter().enumerate().for_each(|(i, &arm)| register(arm, TicketOf(ticket), i));
         let deadline = self.arms.iter().filter_map(|arm| arm.due()).chain(timeout_at).min();
         let wake = sim.block(ticket, self.operation, deadline);

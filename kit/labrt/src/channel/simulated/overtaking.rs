@@ -12,14 +12,14 @@
 //! allows no overtaking, in either mode.
 
 use super::{ChannelState, Waiter};
-use crate::sim::{Sim, Ticket, find_starving, is_starving};
+use crate::sim::{Sim, WaitTicket, find_starving, is_starving};
 
 /// A sender that was woken because its message has a slot in the buffer.
 pub(super) struct AdmittedSender {
     waiter: Waiter,
     /// Whether the message is in the buffer, as the last one. The slot of a
     /// `select!` sender is only reserved.
-    buffered: bool,
+    is_buffered: bool,
 }
 
 /// How the wait of a sender ended.
@@ -33,35 +33,35 @@ pub(super) enum Admission<T> {
 impl<T> ChannelState<T> {
     /// Creates the entry for a thread that starts to wait. An overtaken thread keeps its position
     /// in the order of arrival.
-    pub(super) fn new_waiter(&mut self, ticket: Ticket, arm: usize) -> Waiter {
-        let position = self.overtaken.iter().position(|&(slot, _)| slot == ticket.slot);
-        let since =
-            position.map_or(self.hand_overs, |position| self.overtaken.swap_remove(position).1);
-        Waiter { ticket, arm, since }
+    pub(super) fn new_waiter(&mut self, ticket: WaitTicket, arm: usize) -> Waiter {
+        let position = self.overtaken_waiters.iter().position(|&(slot, _)| slot == ticket.slot);
+        let queued_at = position
+            .map_or(self.hand_overs, |position| self.overtaken_waiters.swap_remove(position).1);
+        Waiter { ticket, arm, queued_at }
     }
 
     fn record_overtaken(&mut self, waiter: Waiter) {
         self.hand_overs += 1;
-        self.overtaken.push((waiter.ticket.slot, waiter.since));
+        self.overtaken_waiters.push((waiter.ticket.slot, waiter.queued_at));
     }
 
     /// Lets a thread run next if it was overtaken too often. Call this when the
     /// buffer gets a message or a free slot.
     pub(super) fn prioritize_starving(&mut self, sim: &Sim) {
-        if self.overtaken.is_empty() {
+        if self.overtaken_waiters.is_empty() {
             return;
         }
         self.hand_overs += 1;
-        let since = self.overtaken.iter().map(|&(_, since)| since);
-        if let Some(position) = find_starving(self.hand_overs, since) {
-            sim.run_next(self.overtaken.swap_remove(position).0);
+        let queued_at = self.overtaken_waiters.iter().map(|&(_, queued_at)| queued_at);
+        if let Some(position) = find_starving(self.hand_overs, queued_at) {
+            sim.run_next(self.overtaken_waiters.swap_remove(position).0);
         }
     }
 
     /// Whether the calling receiver overtakes a receiver that was woken.
     pub(super) fn overtakes_receiver(&self, sim: &Sim) -> bool {
         self.capacity != Some(0)
-            && self.delivered.iter().any(|(to, _)| !is_starving(self.hand_overs, to.since))
+            && self.deliveries.iter().any(|(to, _)| !is_starving(self.hand_overs, to.queued_at))
             && sim.random_index(2) == 0
     }
 
@@ -69,34 +69,36 @@ impl<T> ChannelState<T> {
     pub(super) fn overtake_receiver(&mut self) -> Option<T> {
         let hand_overs = self.hand_overs;
         let victim =
-            self.delivered.iter().position(|(to, _)| !is_starving(hand_overs, to.since))?;
-        let (to, value) = self.delivered.swap_remove(victim);
+            self.deliveries.iter().position(|(to, _)| !is_starving(hand_overs, to.queued_at))?;
+        let (to, value) = self.deliveries.swap_remove(victim);
         self.record_overtaken(to);
         Some(value)
     }
 
     /// Records that a woken sender has a slot in the buffer.
     pub(super) fn admit(&mut self, waiter: Waiter, value: Option<T>) {
-        let buffered = value.is_some();
+        let is_buffered = value.is_some();
         match value {
             Some(value) => self.buffer.push_back(value),
             None => self.reserved_slots += 1,
         }
-        self.admitted = Some(AdmittedSender { waiter, buffered });
+        self.admitted_sender = Some(AdmittedSender { waiter, is_buffered });
     }
 
     /// Whether the calling sender overtakes a sender that was woken.
     pub(super) fn overtakes_sender(&self, sim: &Sim) -> bool {
-        self.admitted
+        self.admitted_sender
             .as_ref()
-            .is_some_and(|admitted| !is_starving(self.hand_overs, admitted.waiter.since))
+            .is_some_and(|sender| !is_starving(self.hand_overs, sender.waiter.queued_at))
             && sim.random_index(2) == 0
     }
 
     /// Frees the slot of a sender that was woken and has not run yet.
     pub(super) fn overtake_sender(&mut self) {
-        let Some(AdmittedSender { waiter, buffered }) = self.admitted.take() else { return };
-        let value = match buffered {
+        let Some(AdmittedSender { waiter, is_buffered }) = self.admitted_sender.take() else {
+            return;
+        };
+        let value = match is_buffered {
             true => self.buffer.pop_back(),
             false => {
                 self.reserved_slots -= 1;
@@ -108,9 +110,9 @@ impl<T> ChannelState<T> {
     }
 
     /// Returns whether a woken sender still has its slot.
-    pub(super) fn take_admission(&mut self, ticket: Ticket) -> Admission<T> {
-        if self.admitted.as_ref().is_some_and(|admitted| admitted.waiter.ticket == ticket) {
-            self.admitted = None;
+    pub(super) fn take_admission(&mut self, ticket: WaitTicket) -> Admission<T> {
+        if self.admitted_sender.as_ref().is_some_and(|sender| sender.waiter.ticket == ticket) {
+            self.admitted_sender = None;
         }
         match self.evicted_senders.iter().position(|(sender, _)| *sender == ticket) {
             Some(position) => Admission::Overtaken(self.evicted_senders.swap_remove(position).1),

@@ -12,22 +12,21 @@ use crossbeam_channel::SendError;
 
 use super::overtaking::Admission;
 use super::{RecvPoll, SimChannel, Waiter, WaitingSender};
-use crate::sim::{Sim, Ticket};
+use crate::sim::{Sim, WaitTicket};
 
 /// Where the value of a chosen send arm goes.
 pub(in crate::channel) enum SendTarget {
     /// To a claimed receiver.
     Receiver(Waiter),
     /// To the receiver that claimed this sender's wait.
-    Claimant { own: Ticket },
+    ClaimingReceiver { own: WaitTicket },
     /// Into a reserved slot of the buffer.
     Buffer,
     /// Nowhere: all receivers are gone.
     Disconnected,
 }
 
-/// The part of a channel that `select!` uses. The parameter `arm` is the
-/// position of the channel in the macro.
+/// Support for `select!`. The `arm` parameter is the channel's index in the macro.
 impl<T> SimChannel<T> {
     pub(in crate::channel) fn ready_to_receive(&self, sim: &Sim) -> bool {
         let state = self.state.lock();
@@ -45,33 +44,33 @@ impl<T> SimChannel<T> {
             || state.overtakes_sender(sim)
     }
 
-    pub(in crate::channel) fn register_receiver(&self, ticket: Ticket, arm: usize) {
+    pub(in crate::channel) fn register_receiver(&self, ticket: WaitTicket, arm: usize) {
         let mut state = self.lock_for_update();
         let waiter = state.new_waiter(ticket, arm);
         state.recv_waiters.push(waiter);
     }
 
-    pub(in crate::channel) fn register_sender(&self, ticket: Ticket, arm: usize) {
+    pub(in crate::channel) fn register_sender(&self, ticket: WaitTicket, arm: usize) {
         let mut state = self.lock_for_update();
         let waiter = state.new_waiter(ticket, arm);
         state.send_waiters.push(WaitingSender { waiter, value: None });
     }
 
-    pub(in crate::channel) fn watch(&self, ticket: Ticket) {
-        self.state.lock().watchers.push(ticket);
+    pub(in crate::channel) fn watch(&self, ticket: WaitTicket) {
+        self.state.lock().ready_watchers.push(ticket);
     }
 
-    pub(in crate::channel) fn unregister(&self, ticket: Ticket) {
+    pub(in crate::channel) fn unregister(&self, ticket: WaitTicket) {
         let mut state = self.state.lock();
-        state.watchers.retain(|&watcher| watcher != ticket);
+        state.ready_watchers.retain(|&watcher| watcher != ticket);
         state.forget_waiter(ticket);
     }
 
-    /// Keeps the value of a chosen receive arm for the current thread. `claimed` is the wait
-    /// to which a sender has delivered the value; without one, the channel must be ready.
-    /// Returns false if another receiver has taken the delivered value.
+    /// Reserves the value of a chosen receive arm for the current thread. `claimed` is the ticket
+    /// to which a sender delivered it; if `None`, the channel must be ready. Returns false if
+    /// another receiver has taken the delivered value.
     #[track_caller]
-    pub(in crate::channel) fn reserve_receive(&self, claimed: Option<Ticket>) -> bool {
+    pub(in crate::channel) fn reserve_receive(&self, claimed: Option<WaitTicket>) -> bool {
         let value = match claimed {
             None => self.take_ready(),
             Some(own) => {
@@ -80,15 +79,15 @@ impl<T> SimChannel<T> {
                 Some(value)
             }
         };
-        self.state.lock().selected.push((self.sim().current_serial(), value));
+        self.state.lock().reserved_values.push((self.sim().current_serial(), value));
         true
     }
 
     /// Completes a receive arm. Returns `None` if all senders were gone.
     pub(in crate::channel) fn complete_receive(&self) -> Option<T> {
         let (mut state, own) = (self.state.lock(), self.sim().current_serial());
-        let position = state.selected.iter().rposition(|(thread, _)| *thread == own);
-        state.selected.remove(position.expect("the arm was chosen")).1
+        let position = state.reserved_values.iter().rposition(|(thread, _)| *thread == own);
+        state.reserved_values.remove(position.expect("the arm was chosen")).1
     }
 
     /// Takes a value from a channel that is ready.
@@ -101,9 +100,11 @@ impl<T> SimChannel<T> {
             RecvPoll::Value(value) => Some(value),
             // If the sender unwinds before it has sent the value, wait for
             // another value.
-            RecvPoll::Promise(own) => self.await_promise(sim, own).or_else(|| self.recv(None).ok()),
+            RecvPoll::ValuePending(own) => {
+                self.await_value(sim, own).or_else(|| self.recv(None).ok())
+            }
             RecvPoll::Disconnected => None,
-            RecvPoll::Nothing => {
+            RecvPoll::Empty => {
                 let value = self.state.lock().overtake_receiver();
                 Some(value.expect("no other thread has run since the channel was ready"))
             }
@@ -129,10 +130,10 @@ impl<T> SimChannel<T> {
 
     /// Returns the target for the value of a send arm whose wait was claimed by
     /// a receiver. Returns `None` if another sender has taken the slot.
-    pub(in crate::channel) fn claimed_send(&self, own: Ticket) -> Option<SendTarget> {
+    pub(in crate::channel) fn claimed_send_target(&self, own: WaitTicket) -> Option<SendTarget> {
         let mut state = self.state.lock();
-        if state.promised.iter().any(|(sender, _)| *sender == own) {
-            return Some(SendTarget::Claimant { own });
+        if state.pending_sends.iter().any(|(sender, _)| *sender == own) {
+            return Some(SendTarget::ClaimingReceiver { own });
         }
         match state.take_admission(own) {
             Admission::Granted => Some(SendTarget::Buffer),
@@ -151,12 +152,12 @@ impl<T> SimChannel<T> {
         match target {
             SendTarget::Disconnected => return Err(SendError(value)),
             SendTarget::Receiver(receiver) => state.deliver(sim, receiver, value),
-            SendTarget::Claimant { own } => {
-                let index = state.promised.iter().position(|(sender, _)| *sender == own);
+            SendTarget::ClaimingReceiver { own } => {
+                let index = state.pending_sends.iter().position(|(sender, _)| *sender == own);
                 let index = index.expect("a claimed sender has promised its value");
-                let (_, receiver) = state.promised.swap_remove(index);
+                let (_, receiver) = state.pending_sends.swap_remove(index);
                 let waiter = state.new_waiter(receiver, 0);
-                state.delivered.push((waiter, value));
+                state.deliveries.push((waiter, value));
                 sim.wake(receiver);
             }
             SendTarget::Buffer => {
@@ -164,8 +165,7 @@ impl<T> SimChannel<T> {
                 if state.receivers == 0 {
                     return Err(SendError(value));
                 }
-                // While the value was evaluated, a receiver may have started to
-                // wait. This receiver then gets the value.
+                // A receiver may have started to wait while the value was evaluated.
                 match state.claim_receiver(sim) {
                     Some(receiver) => state.deliver(sim, receiver, value),
                     None => state.push(sim, value),
@@ -175,23 +175,24 @@ impl<T> SimChannel<T> {
         Ok(())
     }
 
-    /// Cancels a reservation whose value will not be sent, and wakes the thread
-    /// that waits for the value.
+    /// Cancels an unused reservation, and wakes the thread that waits for its value.
     pub(in crate::channel) fn cancel_send(&self, target: SendTarget) {
         let Some(sim) = self.sim_if_current() else { return };
         let mut state = self.lock_for_update();
         match target {
             SendTarget::Disconnected => {}
             SendTarget::Receiver(receiver) => sim.cancel_claim(receiver.ticket, receiver.arm),
-            SendTarget::Claimant { own } => {
-                if let Some(index) = state.promised.iter().position(|(sender, _)| *sender == own) {
-                    let (_, receiver) = state.promised.swap_remove(index);
+            SendTarget::ClaimingReceiver { own } => {
+                if let Some(index) =
+                    state.pending_sends.iter().position(|(sender, _)| *sender == own)
+                {
+                    let (_, receiver) = state.pending_sends.swap_remove(index);
                     sim.wake(receiver);
                 }
             }
             SendTarget::Buffer => {
                 state.reserved_slots -= 1;
-                state.refill(sim);
+                state.admit_waiting_sender(sim);
             }
         }
     }

@@ -9,12 +9,14 @@ use std::thread::{self, Thread};
 
 use parking_lot::Mutex;
 
-use super::{Command, Job, Next, STACK_SIZE, Sim, Slot, ThreadEngine, enter, thread_body};
+use super::{
+    Job, NextThread, ResumeCommand, STACK_SIZE, Sim, Slot, ThreadEngine, set_current_sim,
+    thread_body,
+};
 
-/// Where one OS thread, the owner, waits for the baton. Only the thread that
-/// holds the baton runs.
+/// The slot in which one OS thread, the owner, waits for its permission to run.
 struct Baton {
-    command: Mutex<Option<Command>>,
+    command: Mutex<Option<ResumeCommand>>,
     owner: Mutex<Option<Thread>>,
 }
 
@@ -24,11 +26,11 @@ impl Baton {
     }
 
     /// Waits until another thread hands over the baton.
-    fn wait(&self) -> Command {
+    fn wait(&self) -> ResumeCommand {
         *self.owner.lock() = Some(thread::current());
         loop {
             if let Some(command) = self.command.lock().take() {
-                crate::interpose::set_turn(true);
+                crate::interpose::set_sim_access(true);
                 return command;
             }
             thread::park();
@@ -37,11 +39,10 @@ impl Baton {
 
     /// Hands the baton to the owner. Afterwards the caller must not touch the
     /// simulation.
-    fn hand_over(&self, command: Command) {
-        crate::interpose::set_turn(false);
+    fn hand_over(&self, command: ResumeCommand) {
+        crate::interpose::set_sim_access(false);
         *self.command.lock() = Some(command);
-        // If the owner is not waiting yet, the owner finds the command when it
-        // starts to wait.
+        // An owner that is not waiting yet finds the command when it starts to.
         if let Some(owner) = &*self.owner.lock() {
             owner.unpark();
         }
@@ -56,61 +57,61 @@ struct CarrierThread {
     task: Arc<Mutex<Option<(Slot, Job)>>>,
 }
 
-/// The OS-thread engine; see the module documentation.
 pub(crate) struct OsEngine {
     /// Indexed by the thread's slot; `None` before the thread starts.
     carriers: RefCell<Vec<Option<CarrierThread>>>,
-    idle: RefCell<Vec<CarrierThread>>,
-    root: Arc<Baton>,
+    idle_carriers: RefCell<Vec<CarrierThread>>,
+    root_baton: Arc<Baton>,
 }
 
 impl Default for OsEngine {
     fn default() -> Self {
         OsEngine {
             carriers: RefCell::new(Vec::new()),
-            idle: RefCell::new(Vec::new()),
-            root: Baton::new(),
+            idle_carriers: RefCell::new(Vec::new()),
+            root_baton: Baton::new(),
         }
     }
 }
 
 impl OsEngine {
     pub(crate) fn run(&self, sim: &Sim) {
-        enter(sim);
-        let first = sim.scheduler.borrow_mut().pick();
-        if let Next::Thread(slot) = first {
-            self.pass_baton(sim, slot, Command::Run);
-            self.root.wait();
+        set_current_sim(sim);
+        let first = sim.scheduler.borrow_mut().pick_next();
+        if let NextThread::Thread(slot) = first {
+            self.pass_baton(sim, slot, ResumeCommand::Run);
+            self.root_baton.wait();
         }
     }
 
-    pub(crate) fn switch(&self, sim: &Sim, me: Slot, next: Next) -> Command {
+    pub(crate) fn switch(&self, sim: &Sim, me: Slot, next: NextThread) -> ResumeCommand {
         let carriers = self.carriers.borrow();
         let mine =
             Arc::clone(&carriers[me].as_ref().expect("a running thread has a carrier").baton);
         drop(carriers);
         match next {
-            Next::Thread(slot) => self.pass_baton(sim, slot, Command::Run),
-            Next::End => self.pass_to_root(),
+            NextThread::Thread(slot) => self.pass_baton(sim, slot, ResumeCommand::Run),
+            NextThread::End => self.pass_to_root(),
         }
         let command = mine.wait();
         sim.heartbeat.bind_to_current_thread();
         command
     }
 
-    pub(crate) fn resume_and_finish(&self, sim: &Sim, slot: Slot, command: Command) -> bool {
+    pub(crate) fn resume_and_finish(&self, sim: &Sim, slot: Slot, command: ResumeCommand) -> bool {
         self.pass_baton(sim, slot, command);
-        self.root.wait();
+        self.root_baton.wait();
         sim.scheduler.borrow_mut().threads.find(slot).is_none()
     }
 
     /// Hands the baton to a thread, and starts the thread if it is new.
-    fn pass_baton(&self, sim: &Sim, slot: Slot, command: Command) {
+    fn pass_baton(&self, sim: &Sim, slot: Slot, command: ResumeCommand) {
         let job = sim.scheduler.borrow_mut().threads.get(slot).job.take();
         if let Some(job) = job {
             let size = sim.scheduler.borrow_mut().threads.get(slot).stack_size.max(*STACK_SIZE);
-            let idle = if size == *STACK_SIZE { self.idle.borrow_mut().pop() } else { None };
-            let carrier = idle.unwrap_or_else(|| start_carrier(sim, size));
+            let idle_carriers =
+                if size == *STACK_SIZE { self.idle_carriers.borrow_mut().pop() } else { None };
+            let carrier = idle_carriers.unwrap_or_else(|| start_carrier(sim, size));
             *carrier.task.lock() = Some((slot, job));
             let mut carriers = self.carriers.borrow_mut();
             if carriers.len() <= slot {
@@ -131,30 +132,29 @@ impl OsEngine {
         let carrier = self.carriers.borrow_mut()[slot]
             .take()
             .expect("a thread that has just run has a carrier");
-        self.idle.borrow_mut().push(carrier);
+        self.idle_carriers.borrow_mut().push(carrier);
         let next = {
             let mut scheduler = sim.scheduler.borrow_mut();
             scheduler.finish(slot);
-            scheduler.pick()
+            scheduler.pick_next()
         };
         match next {
-            Next::Thread(next) => self.pass_baton(sim, next, Command::Run),
-            Next::End => self.pass_to_root(),
+            NextThread::Thread(next) => self.pass_baton(sim, next, ResumeCommand::Run),
+            NextThread::End => self.pass_to_root(),
         }
     }
 
-    /// Hands the baton to the root. The root may free the simulation before
-    /// this method has returned. So this method holds its own reference to the
-    /// baton.
+    /// Hands the baton to the root. Clones the `Arc` first, because the root may free the
+    /// simulation before this returns.
     fn pass_to_root(&self) {
-        let root = Arc::clone(&self.root);
-        root.hand_over(Command::Run);
+        let root_baton = Arc::clone(&self.root_baton);
+        root_baton.hand_over(ResumeCommand::Run);
     }
 
-    /// Ends the idle OS threads.
+    /// Stops the idle carrier threads.
     pub(crate) fn release_resources(&self) {
-        for carrier in self.idle.take() {
-            carrier.baton.hand_over(Command::Run); // Without a task the carrier ends.
+        for carrier in self.idle_carriers.take() {
+            carrier.baton.hand_over(ResumeCommand::Run); // Without a task the carrier ends.
         }
     }
 }
@@ -172,7 +172,7 @@ fn start_carrier(sim: &Sim, stack_size: usize) -> CarrierThread {
             loop {
                 let first = baton.wait();
                 let Some((slot, job)) = task.lock().take() else { return };
-                enter(sim.0);
+                set_current_sim(sim.0);
                 // SAFETY: the simulation still exists. Only the root thread can
                 // free it, and the root thread cannot continue while this
                 // thread holds the baton.
@@ -184,15 +184,14 @@ fn start_carrier(sim: &Sim, stack_size: usize) -> CarrierThread {
                     unreachable!("a carrier runs in the OS-thread engine")
                 };
                 engine.finish(sim, slot);
-                enter(std::ptr::null());
+                set_current_sim(std::ptr::null());
             }
         })
         .expect("the operating system can start a thread");
     carrier
 }
 
-/// Wraps the address of the simulation, so that it can be sent to another OS
-/// thread.
+/// A pointer to the simulation that can be sent to a carrier thread.
 struct SimPointer(*const Sim);
 
 // SAFETY: only the thread that holds the baton dereferences the pointer.

@@ -16,8 +16,8 @@ const MAX_CHAIN_LENGTH: usize = 100;
 struct BlockedLock<'a> {
     holder: u32,
     taken_at: CallSite,
-    /// The threads that wait for the lock, or for a lock of such a thread.
-    waiting: Vec<&'a Thread>,
+    /// The threads that wait for the lock, directly or through other locks.
+    waiters: Vec<&'a Thread>,
 }
 
 /// Describes the lock with the most waiting threads, among those for which a thread has waited at
@@ -26,16 +26,16 @@ pub(super) fn describe(scheduler: &Scheduler, min_wait: u64) -> Option<String> {
     let threads = by_serial(scheduler.threads.iter());
     let mut locks: BTreeMap<u32, BlockedLock<'_>> = BTreeMap::new();
     for &thread in threads.values() {
-        if let Some((holder, taken_at)) = last_holder(thread, &threads) {
-            let new = || BlockedLock { holder, taken_at, waiting: Vec::new() };
-            locks.entry(holder).or_insert_with(new).waiting.push(thread);
+        if let Some((holder, taken_at)) = root_holder(thread, &threads) {
+            let new = || BlockedLock { holder, taken_at, waiters: Vec::new() };
+            locks.entry(holder).or_insert_with(new).waiters.push(thread);
         }
     }
     locks.retain(|holder, lock| {
         let Some(holder) = threads.get(holder) else { return true };
-        !lock.waiting.iter().all(|waiter| are_idle_workers(waiter, holder, lock.taken_at))
+        !lock.waiters.iter().all(|waiter| are_idle_workers(waiter, holder, lock.taken_at))
     });
-    // Without any timer, even a clerk's lock is a part of the deadlock.
+    // In a full deadlock, even a clerk's lock is relevant.
     if min_wait > 0 {
         let is_clerk = |holder: &&Thread| is_client_thread(holder, &scheduler.threads);
         locks.retain(|holder, _| !threads.get(holder).is_some_and(is_clerk));
@@ -44,7 +44,7 @@ pub(super) fn describe(scheduler: &Scheduler, min_wait: u64) -> Option<String> {
         locks.into_values().map(|lock| with_longest_wait(scheduler, lock)).collect();
     locks.retain(|&(_, longest)| longest >= min_wait);
     let (lock, longest) =
-        locks.iter().min_by_key(|(lock, _)| std::cmp::Reverse(lock.waiting.len()))?;
+        locks.iter().min_by_key(|(lock, _)| std::cmp::Reverse(lock.waiters.len()))?;
     Some(lock.describe(&threads, *longest))
 }
 
@@ -58,21 +58,20 @@ pub(super) fn are_idle_workers(waiter: &Thread, holder: &Thread, taken_at: CallS
         && waiter.spawned_at == holder.spawned_at
 }
 
-/// Returns whether a run has servers, and a thread works for none of them. A clerk may well hold
-/// its lock while it retries. Others then wait for this lock because the servers make no progress.
+/// Whether this is a non-server thread in a run that has servers. A clerk may legitimately hold its
+/// lock while it retries; the real problem is then that the servers make no progress.
 pub(super) fn is_client_thread(thread: &Thread, all: &ThreadTable) -> bool {
     thread.server.is_none() && all.iter().any(|other| other.server.is_some())
 }
 
 /// Pairs a lock with the longest time that a thread has waited for it.
 fn with_longest_wait<'a>(scheduler: &Scheduler, lock: BlockedLock<'a>) -> (BlockedLock<'a>, u64) {
-    let first = lock.waiting.iter().map(|thread| thread.blocked_since).min();
+    let first = lock.waiters.iter().map(|thread| thread.blocked_since).min();
     (lock, scheduler.now().saturating_sub(first.unwrap_or(u64::MAX)))
 }
 
-/// Follows the locks from a waiting thread to the last holder. Returns this
-/// holder, and where it took the lock.
-fn last_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32, CallSite)> {
+/// Follows a chain of lock waits to its final holder. Also returns where that took its lock.
+fn root_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32, CallSite)> {
     let mut last = thread.waits_for?.holder()?;
     for _ in 0..MAX_CHAIN_LENGTH {
         let next = threads.get(&last.0).and_then(|holder| holder.waits_for?.holder());
@@ -84,7 +83,7 @@ fn last_holder(thread: &Thread, threads: &BTreeMap<u32, &Thread>) -> Option<(u32
 
 impl BlockedLock<'_> {
     fn describe(&self, threads: &BTreeMap<u32, &Thread>, longest: u64) -> String {
-        let (taken_at, count) = (file_and_line(self.taken_at), self.waiting.len());
+        let (taken_at, count) = (file_and_line(self.taken_at), self.waiters.len());
         let (holder, advice) = match threads.get(&self.holder) {
             Some(holder) => (
                 format!(

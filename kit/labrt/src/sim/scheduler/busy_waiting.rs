@@ -2,7 +2,7 @@
 
 use super::activity::file_and_line;
 use super::report::most_frequent;
-use super::{OPERATION_COST, Scheduler};
+use super::{OPERATION_NANOS, Scheduler};
 use crate::sim::operation::ThreadOperation;
 
 /// The shortest run for which a warning makes sense, in virtual nanoseconds.
@@ -27,13 +27,13 @@ const BLOCKING_OPERATIONS: [ThreadOperation; 11] = [
 /// time, and a third of the latest events are at the same line. An operation takes a
 /// microsecond, so a server that waits for events is busy for a few thousandths of the
 /// time. A loop without a pause is always busy.
-pub(super) fn warning(scheduler: &Scheduler) -> Option<String> {
+pub(super) fn busy_wait_warning(scheduler: &Scheduler) -> Option<String> {
     let time = scheduler.now();
-    let busy = (scheduler.operations + scheduler.decisions) * OPERATION_COST;
+    let busy = (scheduler.operations + scheduler.decisions) * OPERATION_NANOS;
     if time < MIN_RUN_NANOS || busy <= time / 2 {
         return None;
     }
-    let latest = scheduler.trace.latest();
+    let latest = scheduler.trace.recent_events();
     let sites = latest.iter().map(|(kind, site)| (*site, kind.name()));
     let ((site, operation), count) = *most_frequent(sites).first()?;
     let waits = BLOCKING_OPERATIONS.iter().any(|waits| waits.name() == operation);

@@ -1,15 +1,15 @@
 //! Adds preemption points at atomics, unlocks and other operations that threads can observe.
 //!
-//! The points before locks and sends are handled separately, by `Scheduler::charge`. A run passes
-//! many of the others, so they cost no virtual time, and a countdown selects where to preempt. The
-//! seed chooses its length: some races need several switches in a row, and others need one thread
-//! to get far ahead.
+//! `Scheduler::charge_operation` handles the points before locks and sends. A run passes many of
+//! the others, so they cost no virtual time, and a countdown selects where to preempt. The seed
+//! chooses its length: some races need several switches in a row, and others need one thread to get
+//! far ahead.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::panic::Location;
 
-use super::{OPERATION_COST, Phase, Scheduler};
+use super::{OPERATION_NANOS, Phase, Scheduler};
 use crate::backtrace::is_framework;
 use crate::preemption::Access;
 use crate::rng::generator::Generator;
@@ -24,7 +24,7 @@ const SPURIOUS_ONE_IN: u64 = 16;
 
 /// A thread whose timer fires within this time can preempt the running one. Otherwise threads that
 /// sleep equally long would never interleave.
-const TIMER_LOOKAHEAD: u64 = 10 * OPERATION_COST;
+const TIMER_LOOKAHEAD_NANOS: u64 = 10 * OPERATION_NANOS;
 
 /// After this many shared-memory accesses without blocking, a thread is probably spinning.
 const SPIN_THRESHOLD: u32 = 2_000;
@@ -33,10 +33,10 @@ const SPIN_THRESHOLD: u32 = 2_000;
 #[derive(Default)]
 pub(super) struct PreemptionPoints {
     /// The mean number of points per preemption; 0 disables preemption.
-    interval: u64,
+    mean_interval: u64,
     countdown: u64,
     /// The shared-memory accesses since any thread last blocked, at most [`SPIN_THRESHOLD`].
-    pub(super) accesses: u32,
+    pub(super) accesses_since_block: u32,
     /// See [`crate::preemption::skip_reads`].
     skips_reads: bool,
     /// Whether a thread of the run has asked whether a lock is free.
@@ -49,16 +49,16 @@ impl PreemptionPoints {
     pub(super) fn new(preempt: u32, stream: &mut Generator) -> Self {
         let factor =
             if preempt == 1 { 1 } else { INTERVAL_FACTORS[stream.pick(INTERVAL_FACTORS.len())] };
-        let interval = u64::from(preempt) * factor;
-        let mut preemption = PreemptionPoints { interval, ..PreemptionPoints::default() };
+        let mean_interval = u64::from(preempt) * factor;
+        let mut preemption = PreemptionPoints { mean_interval, ..PreemptionPoints::default() };
         preemption.restart_countdown(stream);
         preemption
     }
 
     fn restart_countdown(&mut self, stream: &mut Generator) {
-        self.countdown = match self.interval {
+        self.countdown = match self.mean_interval {
             0 => u64::MAX,
-            interval => stream.between(1, 2 * interval - 1),
+            mean_interval => stream.between(1, 2 * mean_interval - 1),
         };
     }
 
@@ -86,7 +86,7 @@ impl Scheduler {
         }
         // A held lock hides a server's state from views and reports. Only `try_lock` and similar
         // calls can distinguish this switch from one before the lock.
-        let hides_state = operation == ThreadOperation::Hold
+        let hides_state = operation == ThreadOperation::LockAcquired
             && !self.preemption.has_probed_lock
             && self.threads.iter().any(|thread| thread.server.is_some());
         if hides_state || self.preemption.is_framework_site(site) {
@@ -94,7 +94,7 @@ impl Scheduler {
         }
         if self.run_queue.is_empty() {
             match self.timers.peek() {
-                Some(&Reverse((due, ..))) if due <= self.now + TIMER_LOOKAHEAD => {
+                Some(&Reverse((due, ..))) if due <= self.now + TIMER_LOOKAHEAD_NANOS => {
                     self.now = self.now.max(due);
                 }
                 _ => return false,
@@ -127,8 +127,8 @@ impl Sim {
         }
         let Ok(mut scheduler) = self.scheduler.try_borrow_mut() else { return false };
         let may_preempt = access == Access::Write || !scheduler.preemption.skips_reads;
-        let spins = scheduler.preemption.accesses == SPIN_THRESHOLD;
-        scheduler.preemption.accesses += u32::from(!spins);
+        let spins = scheduler.preemption.accesses_since_block == SPIN_THRESHOLD;
+        scheduler.preemption.accesses_since_block += u32::from(!spins);
         drop(scheduler);
         if spins {
             self.scheduling_point(operation);
@@ -141,7 +141,7 @@ impl Sim {
     /// See [`crate::preemption::skip_reads`].
     pub(crate) fn skip_reads(&self) {
         let mut scheduler = self.scheduler.borrow_mut();
-        scheduler.preemption.skips_reads = scheduler.preempt != 1;
+        scheduler.preemption.skips_reads = scheduler.preempt_one_in != 1;
     }
 
     /// See [`crate::preemption::before`].
@@ -153,7 +153,7 @@ impl Sim {
         let site = Location::caller();
         self.stall_at_atomic(access, site);
         if access == Access::Write {
-            self.with_current(|thread| thread.atomic_write = Some(site));
+            self.with_current(|thread| thread.last_atomic_write = Some(site));
         }
     }
 
@@ -164,7 +164,7 @@ impl Sim {
         }
         let Ok(mut scheduler) = self.scheduler.try_borrow_mut() else { return false };
         scheduler.phase == Phase::Running
-            && scheduler.preempt != 0
+            && scheduler.preempt_one_in != 0
             && scheduler.streams.preemption.chance(1, SPURIOUS_ONE_IN)
     }
 }

@@ -1,6 +1,6 @@
 //! Charges virtual time for saved and sent bytes, and limits their rate; see [`crate::work`].
 
-use super::{OPERATION_COST, Phase, Scheduler};
+use super::{OPERATION_NANOS, Phase, Scheduler};
 use crate::sim::Sim;
 
 /// This many bytes advance the clock as much as one operation.
@@ -9,7 +9,7 @@ const BYTES_PER_OPERATION: u64 = 4096;
 /// The rate limit: 10 MB per virtual second.
 const NANOS_PER_BYTE: u64 = 100;
 
-/// How far the work may be ahead of the clock without a delay, in virtual nanoseconds.
+/// The backlog that is allowed before requests are delayed.
 const BURST_NANOS: u64 = 3_000_000_000;
 
 const MAX_DELAY_NANOS: u64 = 26_000_000;
@@ -27,7 +27,7 @@ impl Sim {
     pub(crate) fn charge_work(&self, bytes: u64) {
         let Scheduler { now, throttle, phase, .. } = &mut *self.scheduler.borrow_mut();
         if *phase == Phase::Running {
-            *now += bytes / BYTES_PER_OPERATION * OPERATION_COST;
+            *now += bytes / BYTES_PER_OPERATION * OPERATION_NANOS;
             // Cap the backlog at the maximum delay, so that delays end when the work ends.
             let drained_at = throttle.drained_at.max(*now) + bytes * NANOS_PER_BYTE;
             throttle.drained_at = drained_at.min(*now + BURST_NANOS + MAX_DELAY_NANOS);
@@ -50,12 +50,12 @@ impl Sim {
 impl Sim {
     /// Whether the scheduler's own code is running.
     #[allow(dead_code, reason = "only the hooks use this")]
-    pub(crate) fn is_borrowed(&self) -> bool {
+    pub(crate) fn is_scheduler_borrowed(&self) -> bool {
         self.scheduler.try_borrow_mut().is_err()
     }
 
     /// Advances the clock as much as one operation does, without a switch.
     pub(crate) fn tick(&self) {
-        self.scheduler.borrow_mut().now += OPERATION_COST;
+        self.scheduler.borrow_mut().now += OPERATION_NANOS;
     }
 }

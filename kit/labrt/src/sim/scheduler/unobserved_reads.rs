@@ -1,13 +1,13 @@
-//! Handles reads that cost no virtual time: clock reads, and reads by [unobserved](beside) code.
+//! Keeps clock reads, and reads by logging and invariant checks, from affecting the schedule.
 
 use std::sync::{Arc, OnceLock};
 
 use super::activity::file_and_line;
-use super::{READINGS_PER_MICRO, Scheduler};
+use super::{MAX_CLOCK_READS_PER_MICRO, Scheduler};
 use crate::backtrace::is_framework;
 use crate::beside::{self, Mode};
 use crate::sim::operation::{CallSite, ThreadOperation};
-use crate::sim::{LastUser, Sim};
+use crate::sim::{LastAccess, Sim};
 
 /// After this many clock reads at one instant, a thread counts as spinning. Each further read costs
 /// time, so that its loop ends.
@@ -45,27 +45,27 @@ impl ReadCount {
 pub(super) struct UnobservedReads {
     clock_reads: ReadCount,
     log_reads: ReadCount,
-    /// The calls of `Instant::now` outside log statements, at the latest time of the run's clock.
-    readings: ReadCount,
+    /// Counts `Instant::now` calls outside log statements at the global clock's current time.
+    now_calls: ReadCount,
     /// The same for each of the scheduler's other clocks.
-    local_readings: Vec<ReadCount>,
+    now_calls_by_clock: Vec<ReadCount>,
     /// Once a thread has spun in log statements, all later ones run as ordinary code.
     has_spun_in_log: bool,
-    /// The locks that the latest log statement holds, each with its previous user.
+    /// The locks that the latest log statement holds, each with its previous holder.
     held_locks: Vec<(usize, Option<(u32, CallSite)>)>,
-    first_change: Arc<OnceLock<String>>,
+    side_effect_warning: Arc<OnceLock<String>>,
 }
 
 impl UnobservedReads {
     /// Lets new clocks continue from the latest reading of the run's clock.
     pub(super) fn set_clock_count(&mut self, clocks: usize) {
-        self.local_readings.resize(clocks, self.readings);
+        self.now_calls_by_clock.resize(clocks, self.now_calls);
     }
 
     /// Runs the rest of the log statement at `site` as ordinary code, and records a warning.
     fn end_log_line(&self, site: CallSite, reason: &str) {
         beside::leave();
-        self.first_change.get_or_init(|| {
+        self.side_effect_warning.get_or_init(|| {
             // For the real `log` crate, the framework only formats and does not know the call site.
             let line = match is_framework(site.file()) {
                 true => "a debug line".to_owned(),
@@ -79,10 +79,10 @@ impl UnobservedReads {
 impl Scheduler {
     /// Returns the count of readings of the running thread's clock.
     #[inline]
-    fn readings(&mut self) -> &mut ReadCount {
+    fn now_calls(&mut self) -> &mut ReadCount {
         let clock = self.threads.find(self.current).and_then(|thread| thread.clock());
-        let own = clock.and_then(|clock| self.reads.local_readings.get_mut(clock));
-        own.unwrap_or(&mut self.reads.readings)
+        let own = clock.and_then(|clock| self.reads.now_calls_by_clock.get_mut(clock));
+        own.unwrap_or(&mut self.reads.now_calls)
     }
 
     /// Leaves unobserved mode, because other threads are about to run.
@@ -131,8 +131,8 @@ impl Sim {
     }
 
     /// See [`beside::first_change`].
-    pub(crate) fn first_change(&self) -> Arc<OnceLock<String>> {
-        Arc::clone(&self.scheduler.borrow().reads.first_change)
+    pub(crate) fn side_effect_warning(&self) -> Arc<OnceLock<String>> {
+        Arc::clone(&self.scheduler.borrow().reads.side_effect_warning)
     }
 
     /// Returns the time on the caller's clock. If the caller spins, this is an operation; it lets
@@ -158,10 +158,10 @@ impl Sim {
     /// the added nanoseconds.
     #[inline]
     #[track_caller]
-    pub(crate) fn take_reading(&self) -> u64 {
+    pub(crate) fn next_unique_nanos(&self) -> u64 {
         let mut now = self.read_clock(true);
         if matches!(beside::mode(), Mode::Ordinary) {
-            while self.scheduler.borrow_mut().readings().get(now) >= READINGS_PER_MICRO {
+            while self.scheduler.borrow_mut().now_calls().get(now) >= MAX_CLOCK_READS_PER_MICRO {
                 // The microsecond is full. Move to the next, but keep counting the reads of a spin.
                 let reads = self.scheduler.borrow().reads.clock_reads.reads;
                 self.scheduling_point(ThreadOperation::Now);
@@ -169,17 +169,17 @@ impl Sim {
                 scheduler.reads.clock_reads = ReadCount { time: scheduler.now, reads };
                 now = scheduler.local_time();
             }
-            self.scheduler.borrow_mut().readings().add(now);
+            self.scheduler.borrow_mut().now_calls().add(now);
         }
-        self.latest_reading()
+        self.last_unique_nanos()
     }
 
     /// Returns the time on the caller's clock, with the nanoseconds of the readings so far.
     #[inline]
-    pub(crate) fn latest_reading(&self) -> u64 {
+    pub(crate) fn last_unique_nanos(&self) -> u64 {
         let mut scheduler = self.scheduler.borrow_mut();
         let now = scheduler.local_time();
-        now + u64::from(scheduler.readings().get(now))
+        now + u64::from(scheduler.now_calls().get(now))
     }
 
     #[inline]
@@ -190,7 +190,7 @@ impl Sim {
 
     /// Saves the last user of a lock that a log statement has just taken.
     #[cold]
-    pub(crate) fn save_lock_user(&self, user: &LastUser) {
+    pub(crate) fn save_lock_holder(&self, user: &LastAccess) {
         let lock = (std::ptr::from_ref(user).addr(), user.get());
         self.scheduler.borrow_mut().reads.held_locks.push(lock);
     }
@@ -198,7 +198,7 @@ impl Sim {
     /// If the current log statement took this lock, restores its last user and returns true. The
     /// release must then wake no thread.
     #[cold]
-    pub(crate) fn restore_lock_user(&self, user: &LastUser) -> bool {
+    pub(crate) fn restore_lock_holder(&self, user: &LastAccess) -> bool {
         let Ok(mut scheduler) = self.scheduler.try_borrow_mut() else { return false };
         let held_locks = &mut scheduler.reads.held_locks;
         let address = std::ptr::from_ref(user).addr();

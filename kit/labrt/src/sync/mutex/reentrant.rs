@@ -12,14 +12,14 @@ use crate::thread::{self, ThreadId};
 #[derive(Default)]
 pub struct ReentrantMutex<T: ?Sized> {
     /// The owning thread and its number of guards. That thread has leaked a guard of `mutex`.
-    holder: parking_lot::Mutex<Option<(Caller, usize)>>,
+    holder: parking_lot::Mutex<Option<(GlobalThreadId, usize)>>,
     mutex: Mutex<T>,
 }
 
-/// A thread with its simulation, because each simulation uses the same ids.
-type Caller = (Option<u32>, ThreadId);
+/// Includes the simulation id, because all simulations use the same thread ids.
+type GlobalThreadId = (Option<u32>, ThreadId);
 
-fn caller() -> Caller {
+fn caller_id() -> GlobalThreadId {
     (sim::current().map(Sim::id), thread::current().id())
 }
 
@@ -56,7 +56,7 @@ impl<T: ?Sized> ReentrantMutex<T> {
 
     /// Whether the caller holds the lock.
     pub fn is_owned_by_current_thread(&self) -> bool {
-        self.holder.lock().is_some_and(|(holder, _)| holder == caller())
+        self.holder.lock().is_some_and(|(holder, _)| holder == caller_id())
     }
 
     /// Returns the value without locking.
@@ -65,7 +65,7 @@ impl<T: ?Sized> ReentrantMutex<T> {
     }
 
     fn add_guard(&self) -> ReentrantMutexGuard<'_, T> {
-        self.holder.lock().get_or_insert((caller(), 0)).1 += 1;
+        self.holder.lock().get_or_insert((caller_id(), 0)).1 += 1;
         ReentrantMutexGuard { lock: self, not_send: PhantomData }
     }
 }

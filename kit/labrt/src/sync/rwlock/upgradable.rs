@@ -44,7 +44,7 @@ impl<T: ?Sized> RwLock<T> {
     }
 
     fn try_upgradable(&self) -> Option<Inner<'_, T>> {
-        if self.writer_waits() { None } else { self.inner.try_upgradable_read() }
+        if self.has_waiting_writer() { None } else { self.inner.try_upgradable_read() }
     }
 }
 
@@ -60,7 +60,7 @@ impl<'a, T: ?Sized> RwLockUpgradableReadGuard<'a, T> {
         let guard = std::cell::RefCell::new(guard);
         lock.state.acquire(sim, ThreadOperation::Write, || {
             let writer = Self::upgrade_if_alone(&mut guard.borrow_mut());
-            lock.writer_waits.store(if writer.is_none() { sim.id() } else { 0 }, Relaxed);
+            lock.waiting_writer_sim.store(if writer.is_none() { sim.id() } else { 0 }, Relaxed);
             writer
         })
     }

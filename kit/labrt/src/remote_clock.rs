@@ -6,14 +6,14 @@ use std::time::Duration;
 
 use crate::sim;
 
-/// Shows the virtual time of a run to a thread outside the run. It has no effect on the run.
+/// Lets a thread outside a run read its virtual time, without affecting the run.
 #[derive(Clone, Debug)]
 pub struct RemoteClock(Arc<AtomicU64>);
 
 impl RemoteClock {
     /// Returns the clock of the caller's run; `None` in real mode.
     pub fn of_this_run() -> Option<Self> {
-        sim::current().map(|sim| RemoteClock(sim.checked_at()))
+        sim::current().map(|sim| RemoteClock(sim.last_check_nanos()))
     }
 
     /// Returns the time of the run. The result may be a tenth of a second behind.
@@ -28,6 +28,6 @@ impl RemoteClock {
 /// no effect.
 pub fn set_test_limit(limit: Option<Duration>) {
     if let Some(sim) = sim::current() {
-        sim.set_test_limit(limit.map_or(u64::MAX, sim::nanos));
+        sim.set_test_time_limit(limit.map_or(u64::MAX, sim::nanos));
     }
 }

@@ -37,10 +37,10 @@ fn a_cycle_of_mutexes_is_reported_when_it_closes() {
         &failure,
         &[
             "deadlock: ",
-            "'left' #1 waits at kit/labrt/tests/labrt/cycles.rs:",
-            "for the lock that 'right' #2 took at kit/labrt/tests/labrt/cycles.rs:",
-            "'right' #2 waits at kit/labrt/tests/labrt/cycles.rs:",
-            "for the lock that 'left' #1 took at kit/labrt/tests/labrt/cycles.rs:",
+            "'left' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
+            "for the lock that 'right' #2 took at kit/labrt/tests/labrt/deadlocks.rs:",
+            "'right' #2 waits at kit/labrt/tests/labrt/deadlocks.rs:",
+            "for the lock that 'left' #1 took at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
@@ -88,16 +88,16 @@ fn a_cycle_through_a_join_is_reported_when_it_closes() {
         &failure,
         &[
             "deadlock: ",
-            "'closer' #1 waits at kit/labrt/tests/labrt/cycles.rs:",
-            "for the end of 'worker' #2, which was spawned at kit/labrt/tests/labrt/cycles.rs:",
-            "for the lock that 'closer' #1 took at kit/labrt/tests/labrt/cycles.rs:",
+            "'closer' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
+            "for the end of 'worker' #2, which was spawned at kit/labrt/tests/labrt/deadlocks.rs:",
+            "for the lock that 'closer' #1 took at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
 
 /// Starts a thread that sends while it holds a lock, and a thread that takes this lock for
 /// each message that `receive` returns.
-fn apply_with_lock(capacity: usize, receive: fn(&Receiver<u32>) -> Option<u32>) {
+fn spawn_send_lock_cycle(capacity: usize, receive: fn(&Receiver<u32>) -> Option<u32>) {
     let lock = Arc::new(Mutex::new(()));
     let (tx, rx) = bounded(capacity);
     let state = Arc::clone(&lock);
@@ -114,11 +114,11 @@ fn apply_with_lock(capacity: usize, receive: fn(&Receiver<u32>) -> Option<u32>) 
     });
 }
 
-/// Checks the first two lines about the threads of [`apply_with_lock`].
+/// Checks the first two lines about the threads of [`spawn_send_lock_cycle`].
 fn assert_names_both_threads(failure: &Failure) {
     let lines: Vec<&str> = failure.message.lines().collect();
     let parts =
-        |line: usize| lines[line].split("kit/labrt/tests/labrt/cycles.rs:").collect::<Vec<_>>();
+        |line: usize| lines[line].split("kit/labrt/tests/labrt/deadlocks.rs:").collect::<Vec<_>>();
     let [first, second] = [parts(0), parts(1)];
     assert_eq!((first.len(), second.len()), (3, 3), "{failure}");
     assert_eq!(first[0], "deadlock: 'applier' #1 waits at ", "{failure}");
@@ -131,10 +131,10 @@ fn assert_names_both_threads(failure: &Failure) {
 #[test]
 fn a_cycle_through_a_channel_is_reported_after_five_seconds() {
     let starts: [fn(); 4] = [
-        || apply_with_lock(0, |rx| rx.recv().ok()),
-        || apply_with_lock(3, |rx| rx.iter().next()),
-        || apply_with_lock(0, |rx| select! { recv(rx) -> message => message.ok() }),
-        || apply_with_lock(1, |rx| rx.recv_timeout(SECOND).ok()),
+        || spawn_send_lock_cycle(0, |rx| rx.recv().ok()),
+        || spawn_send_lock_cycle(3, |rx| rx.iter().next()),
+        || spawn_send_lock_cycle(0, |rx| select! { recv(rx) -> message => message.ok() }),
+        || spawn_send_lock_cycle(1, |rx| rx.recv_timeout(SECOND).ok()),
     ];
     for start in starts {
         let failure = run(&Config::default(), move || {
@@ -151,7 +151,7 @@ fn a_cycle_through_a_channel_is_reported_after_five_seconds() {
 #[test]
 fn a_cycle_through_a_channel_is_reported_at_once_if_all_threads_wait() {
     let failure = expect_failure(&Config::default(), || {
-        apply_with_lock(0, |rx| rx.recv().ok());
+        spawn_send_lock_cycle(0, |rx| rx.recv().ok());
         let (_tx, rx) = bounded::<()>(0);
         let _ = rx.recv();
     });
@@ -161,7 +161,7 @@ fn a_cycle_through_a_channel_is_reported_at_once_if_all_threads_wait() {
 
 /// A thread that holds a lock while it waits for a reply with a timeout. The thread that
 /// must reply needs the lock.
-fn wait_with_lock() {
+fn hold_lock_across_timeouts() {
     let lock = Arc::new(Mutex::new(()));
     let (tx, rx) = bounded(1);
     let state = Arc::clone(&lock);
@@ -190,14 +190,14 @@ fn wait_with_lock() {
 #[test]
 fn a_lock_that_is_often_held_for_a_while_is_reported() {
     let config = Config { limit: 20 * SECOND, ..Config::default() };
-    let message = expect_failure(&config, wait_with_lock).message;
+    let message = expect_failure(&config, hold_lock_across_timeouts).message;
     assert!(message.starts_with("the virtual time limit"), "{message}");
     assert_notes_contain(
         &config,
-        wait_with_lock,
+        hold_lock_across_timeouts,
         &[
-            " % of the time, threads wait for the lock taken at kit/labrt/tests/labrt/cycles.rs:",
-            ", while its holder waits in Receiver::recv at kit/labrt/tests/labrt/cycles.rs:",
+            " % of the time, threads wait for the lock taken at kit/labrt/tests/labrt/deadlocks.rs:",
+            ", while its holder waits in Receiver::recv at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
@@ -207,7 +207,7 @@ fn a_client_lock_is_not_reported_if_the_run_has_servers() {
     let config = Config { limit: 20 * SECOND, ..Config::default() };
     let body = || {
         thread::on_behalf_of(Some(0), || thread::spawn(|| thread::sleep(60 * SECOND)));
-        wait_with_lock();
+        hold_lock_across_timeouts();
     };
     assert_eq!(run(&config, body).notes, [""; 0]);
 }
@@ -320,7 +320,7 @@ fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
         &failure,
         &[
             "deadlock: 'main' #0 waits for the reply to Raft.RequestVote",
-            "'handler' #1 waits at kit/labrt/tests/labrt/cycles.rs:",
+            "'handler' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
     let advice = ["release the lock before a call"];
@@ -330,8 +330,8 @@ fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
 #[test]
 fn slow_locks_of_several_servers_count_once() {
     let run = run(&Config { limit: 20 * SECOND, ..Config::default() }, || {
-        (0..4).for_each(|_| spawn_named("server", wait_with_lock));
-        wait_with_lock();
+        (0..4).for_each(|_| spawn_named("server", hold_lock_across_timeouts));
+        hold_lock_across_timeouts();
     });
     let notes = run.notes.concat();
     let share = notes.split(' ').find_map(|word| word.parse::<u32>().ok());
