@@ -1,4 +1,4 @@
-//! The random delays and losses of a call.
+//! Samples the delays and message losses that the simulated network applies to an RPC.
 //!
 //! The network samples them when it accepts the call. Each call has its own random generator, so
 //! that one call never changes the faults of another. The ranges and probabilities are MIT's; see
@@ -11,14 +11,14 @@ use crate::latency::Latency;
 use crate::profile::Profile;
 
 /// An unreliable network delays requests by less than this many ms.
-const SHORT_DELAY_MS: u64 = 27;
+const REQUEST_DELAY_MS: u64 = 27;
 /// Calls that reach no server fail within this many ms.
 const FAIL_DELAY_MS: u64 = 100;
 /// With long delays, calls that reach no server fail within this many ms.
-const LONG_DELAY_MS: u64 = 7000;
+const LONG_FAIL_DELAY_MS: u64 = 7000;
 /// The default loss rate of an unreliable network, for both requests and replies.
 pub(crate) const LOST_PER_MILLE: u64 = 100;
-/// On unreliable sockets, the share of replies that get lost is higher.
+/// Unreliable sockets lose more replies than requests.
 const SOCKET_REPLIES_LOST_PER_MILLE: u64 = 200;
 /// The minimum and maximum duration of a failed call on sockets.
 const SOCKET_FAIL_MICROS: [u64; 2] = [100, 300];
@@ -50,25 +50,23 @@ pub(crate) struct Conditions {
 
 /// One direction of a call: to the server, or back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Leg {
+pub(crate) struct MessageFaults {
     /// The time until the message arrives. If the message is lost, the time
     /// until the call fails.
     pub(crate) delay: Duration,
-    /// The message never arrives.
     pub(crate) lost: bool,
 }
 
 /// The delays and losses of a call that has a route to a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FaultPlan {
-    /// From the caller to the handler.
-    pub(crate) request: Leg,
+    pub(crate) request: MessageFaults,
     /// From the handler to the caller. Not used if the request is lost, because
     /// then there is no reply.
-    pub(crate) reply: Leg,
+    pub(crate) reply: MessageFaults,
     /// If set, the connection breaks this long after the request has arrived.
     /// The handler runs to its end, but the caller does not wait for it.
-    pub(crate) hang_up: Option<Duration>,
+    pub(crate) disconnect_after: Option<Duration>,
 }
 
 impl FaultPlan {
@@ -82,13 +80,13 @@ impl FaultPlan {
     }
 
     fn sample_for_channels(conditions: &Conditions, rng: &mut Generator) -> Self {
-        let mut request = Leg { delay: Duration::ZERO, lost: false };
-        let mut reply = Leg { delay: Duration::ZERO, lost: false };
+        let mut request = MessageFaults { delay: Duration::ZERO, lost: false };
+        let mut reply = MessageFaults { delay: Duration::ZERO, lost: false };
         if !conditions.reliable {
-            request.delay = millis(rng.below(SHORT_DELAY_MS));
+            request.delay = millis(rng.below(REQUEST_DELAY_MS));
             request.lost = rng.chance(conditions.lost_per_mille, 1000);
             if request.lost {
-                return Self { request, reply, hang_up: None };
+                return Self { request, reply, disconnect_after: None };
             }
             reply.lost = rng.chance(conditions.lost_per_mille, 1000);
         }
@@ -106,31 +104,31 @@ impl FaultPlan {
         if !reply.lost {
             reply.delay += round_trip - round_trip / 2;
         }
-        Self { request, reply, hang_up: None }
+        Self { request, reply, disconnect_after: None }
     }
 
     fn sample_for_sockets(conditions: &Conditions, rng: &mut Generator) -> Self {
         let round_trip = conditions.latency.sample(rng);
         let outbound = round_trip / 2;
-        let mut request = Leg { delay: outbound, lost: false };
-        let reply = Leg { delay: round_trip - outbound, lost: false };
-        let mut hang_up = None;
+        let mut request = MessageFaults { delay: outbound, lost: false };
+        let reply = MessageFaults { delay: round_trip - outbound, lost: false };
+        let mut disconnect_after = None;
         if !conditions.reliable {
             request.lost = rng.chance(LOST_PER_MILLE, 1000);
             if request.lost {
                 request.delay = socket_fail_delay(rng);
             } else if rng.chance(SOCKET_REPLIES_LOST_PER_MILLE, 1000) {
-                hang_up = Some(reply.delay);
+                disconnect_after = Some(reply.delay);
             }
         }
-        Self { request, reply, hang_up }
+        Self { request, reply, disconnect_after }
     }
 }
 
 /// Samples how long a call takes to fail if it reaches no server.
 pub(crate) fn fail_delay(conditions: &Conditions, rng: &mut Generator) -> Duration {
     match conditions.profile {
-        Profile::Channels if conditions.long_delays => millis(rng.below(LONG_DELAY_MS)),
+        Profile::Channels if conditions.long_delays => millis(rng.below(LONG_FAIL_DELAY_MS)),
         Profile::Channels => millis(rng.below(FAIL_DELAY_MS)),
         Profile::Sockets => socket_fail_delay(rng),
     }
@@ -161,13 +159,13 @@ mod tests {
     };
 
     /// Samples many plans under the same conditions, from a fixed seed.
-    fn plans(conditions: Conditions) -> Vec<FaultPlan> {
+    fn sample_plans(conditions: Conditions) -> Vec<FaultPlan> {
         let mut rng = Generator::from_seed(1);
         (0..SAMPLES).map(|_| FaultPlan::sample(&conditions, &mut rng)).collect()
     }
 
     /// Asserts that a share is within four standard deviations of `wanted`.
-    fn assert_share(hits: usize, total: usize, wanted: f64) {
+    fn assert_rate(hits: usize, total: usize, wanted: f64) {
         let sigma = (wanted * (1.0 - wanted) / total as f64).sqrt();
         let share = hits as f64 / total as f64;
         assert!((share - wanted).abs() < 4.0 * sigma, "share={share} wanted={wanted} of={total}");
@@ -181,36 +179,36 @@ mod tests {
 
     #[test]
     fn reliable_network_delays_and_loses_nothing() {
-        let leg = Leg { delay: Duration::ZERO, lost: false };
-        let unharmed = FaultPlan { request: leg, reply: leg, hang_up: None };
-        assert!(plans(RELIABLE).iter().all(|plan| *plan == unharmed));
+        let leg = MessageFaults { delay: Duration::ZERO, lost: false };
+        let unharmed = FaultPlan { request: leg, reply: leg, disconnect_after: None };
+        assert!(sample_plans(RELIABLE).iter().all(|plan| *plan == unharmed));
     }
 
     #[test]
     fn unreliable_network_delays_and_loses() {
-        let all = plans(Conditions { reliable: false, ..RELIABLE });
+        let all = sample_plans(Conditions { reliable: false, ..RELIABLE });
         assert_range(all.iter().map(|f| f.request.delay), 0, 26);
         let mean = all.iter().map(|f| f.request.delay.as_secs_f64()).sum::<f64>() / SAMPLES as f64;
         assert!((mean - 0.013).abs() < 0.0002, "mean={mean}");
         let arrived: Vec<_> = all.iter().filter(|f| !f.request.lost).collect();
-        assert_share(all.len() - arrived.len(), all.len(), 0.1);
-        assert_share(arrived.iter().filter(|f| f.reply.lost).count(), arrived.len(), 0.1);
+        assert_rate(all.len() - arrived.len(), all.len(), 0.1);
+        assert_rate(arrived.iter().filter(|f| f.reply.lost).count(), arrived.len(), 0.1);
         assert!(all.iter().all(|f| f.reply.delay.is_zero()));
     }
 
     #[test]
     fn the_share_of_losses_can_be_set() {
-        let all = plans(Conditions { reliable: false, lost_per_mille: 200, ..RELIABLE });
+        let all = sample_plans(Conditions { reliable: false, lost_per_mille: 200, ..RELIABLE });
         let arrived: Vec<_> = all.iter().filter(|f| !f.request.lost).collect();
-        assert_share(all.len() - arrived.len(), all.len(), 0.2);
-        assert_share(arrived.iter().filter(|f| f.reply.lost).count(), arrived.len(), 0.2);
+        assert_rate(all.len() - arrived.len(), all.len(), 0.2);
+        assert_rate(arrived.iter().filter(|f| f.reply.lost).count(), arrived.len(), 0.2);
     }
 
     #[test]
     fn long_reordering_delays_two_thirds() {
-        let all = plans(Conditions { long_reordering: true, ..RELIABLE });
+        let all = sample_plans(Conditions { long_reordering: true, ..RELIABLE });
         let held = all.iter().map(|f| f.reply.delay).filter(|d| !d.is_zero());
-        assert_share(held.clone().count(), all.len(), 2.0 / 3.0);
+        assert_rate(held.clone().count(), all.len(), 2.0 / 3.0);
         assert_eq!(held.clone().min(), Some(millis(200)));
         let longest = held.clone().max().expect("some replies are delayed");
         assert!(longest > millis(2100) && longest < millis(2200), "{longest:?}");
@@ -220,14 +218,14 @@ mod tests {
 
     #[test]
     fn lost_reply_is_not_delayed_too() {
-        let all = plans(Conditions { reliable: false, long_reordering: true, ..RELIABLE });
+        let all = sample_plans(Conditions { reliable: false, long_reordering: true, ..RELIABLE });
         assert!(all.iter().filter(|f| f.reply.lost).all(|f| f.reply.delay.is_zero()));
     }
 
     #[test]
     fn latency_is_split_between_request_and_reply() {
         let latency = Latency::round_trip(Duration::from_micros(500), Duration::from_micros(1500));
-        let all = plans(Conditions { latency, ..RELIABLE });
+        let all = sample_plans(Conditions { latency, ..RELIABLE });
         for plan in &all {
             let round_trip = plan.request.delay + plan.reply.delay;
             assert!(round_trip >= Duration::from_micros(500));
@@ -239,7 +237,7 @@ mod tests {
     #[test]
     fn lost_reply_takes_half_the_latency() {
         let latency = Latency::round_trip(millis(100), millis(100));
-        for plan in plans(Conditions { reliable: false, latency, ..RELIABLE }) {
+        for plan in sample_plans(Conditions { reliable: false, latency, ..RELIABLE }) {
             let limits =
                 if plan.request.lost { millis(0)..=millis(26) } else { millis(50)..=millis(76) };
             assert!(limits.contains(&plan.request.delay), "{plan:?}");
@@ -251,11 +249,11 @@ mod tests {
     #[test]
     fn unreliable_sockets_lose_and_do_not_delay() {
         let conditions = Conditions { profile: Profile::Sockets, reliable: false, ..RELIABLE };
-        let all = plans(conditions);
+        let all = sample_plans(conditions);
         let arrived: Vec<_> = all.iter().filter(|plan| !plan.request.lost).collect();
-        assert_share(all.len() - arrived.len(), all.len(), 0.1);
-        let lost = arrived.iter().filter(|plan| plan.hang_up.is_some()).count();
-        assert_share(lost, arrived.len(), 0.2);
+        assert_rate(all.len() - arrived.len(), all.len(), 0.1);
+        let lost = arrived.iter().filter(|plan| plan.disconnect_after.is_some()).count();
+        assert_rate(lost, arrived.len(), 0.2);
         assert!(all.iter().all(|plan| plan.request.delay <= Duration::from_micros(300)));
         assert!(arrived.iter().all(|plan| plan.request.delay.is_zero()));
     }

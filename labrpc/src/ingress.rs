@@ -9,9 +9,8 @@ use labrt::time::Duration;
 
 /// The faults for requests to one server name. They persist when the server restarts.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Ingress {
-    /// No request reaches the server.
-    pub(crate) deaf: bool,
+pub(crate) struct IngressFaults {
+    pub(crate) drops_requests: bool,
     /// The server loses requests and replies even if the network is reliable.
     pub(crate) unreliable: bool,
     /// If set, the server fails before it replies to its next request. The caller
@@ -21,11 +20,10 @@ pub(crate) struct Ingress {
     pub(crate) queue: Option<Arc<IngressQueue>>,
 }
 
-/// A queue in front of a server. It admits one request at a time, each some
-/// time after the handler of the previous request has returned.
+/// Admits a server's requests one at a time, with a delay after each handler returns.
 #[derive(Debug, Default)]
 pub(crate) struct IngressQueue {
-    turn: Mutex<()>,
+    admission_lock: Mutex<()>,
     delay_nanos: AtomicU64,
 }
 
@@ -40,10 +38,10 @@ impl IngressQueue {
     /// to wait until the caller drops the returned guard. Returns `None` if the
     /// server no longer accepts requests.
     pub(crate) fn wait(&self, is_open: impl Fn() -> bool) -> Option<MutexGuard<'_, ()>> {
-        let turn = self.turn.lock();
+        let admission_lock = self.admission_lock.lock();
         if is_open() {
             thread::sleep(Duration::from_nanos(self.delay_nanos.load(Relaxed)));
         }
-        is_open().then_some(turn)
+        is_open().then_some(admission_lock)
     }
 }

@@ -11,28 +11,28 @@ use crate::error::CallError;
 use crate::method_name::MethodName;
 use crate::payload::Payload;
 
-/// Makes the end that the user gets; see [`Network::intercept`](crate::Network::intercept).
+/// Wraps each new end's transport; see [`Network::intercept`](crate::Network::intercept).
 pub(crate) type Interceptor = Arc<dyn Fn(Wire) -> ClientEnd + Send + Sync>;
 
 /// The transport of an end of the simulated network.
 #[derive(Clone)]
 pub struct Wire(pub(crate) SimulatedEnd);
 
-/// Where a [`Wire`] leads at some moment.
+/// The current target of a [`Wire`].
 #[derive(Debug, Default)]
 #[non_exhaustive]
 pub struct Destination {
-    /// The server for which the handlers work; see [`labrt::thread::on_behalf_of`].
+    /// The server on whose behalf the handlers run; see [`labrt::thread::on_behalf_of`].
     pub server: Option<usize>,
-    /// If the end is enabled: a wire to the same name that nobody can disable. It carries a
-    /// request that has left its sender, and arrives whatever happens to the sender later.
+    /// If the end is enabled, a wire to the same server name that cannot be disabled. Use it for a
+    /// request in flight, which must arrive whatever happens to its sender.
     pub bypass: Option<Wire>,
     /// Whether the network is [closed](crate::Network::cleanup).
     pub is_closed: bool,
 }
 
 impl Wire {
-    /// Returns where the wire leads now.
+    /// Returns the wire's current target.
     pub fn destination(&self) -> Destination {
         let SimulatedEnd { network, id } = &self.0;
         let Some(core) = network.upgrade() else { return Destination::default() };

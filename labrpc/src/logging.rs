@@ -41,7 +41,7 @@ impl Log for StderrLogger {
 pub struct Filter {
     directives: env_logger::Logger,
     /// The topics and modules that the directives name.
-    names: Vec<String>,
+    named_targets: Vec<String>,
 }
 
 impl Filter {
@@ -55,14 +55,14 @@ impl Filter {
         let mut builder = env_logger::Builder::new();
         builder.filter_level(LevelFilter::Off).parse_filters(text);
         let (list, _) = text.split_once('/').unwrap_or((text, ""));
-        let mut names = Vec::new();
+        let mut named_targets = Vec::new();
         for directive in list.split(',').map(str::trim) {
             let (name, _) = directive.split_once('=').unwrap_or((directive, ""));
             if !name.is_empty() && directive.parse::<LevelFilter>().is_err() {
-                names.push(name.to_owned());
+                named_targets.push(name.to_owned());
             }
         }
-        Filter { directives: builder.build(), names }
+        Filter { directives: builder.build(), named_targets }
     }
 
     /// Returns the most detailed level that a selected line can have.
@@ -73,7 +73,7 @@ impl Filter {
     /// Returns whether a line is selected.
     pub fn matches(&self, record: &Record<'_>) -> bool {
         let mut target = record.target();
-        if !self.names.iter().any(|name| target.starts_with(name)) {
+        if !self.named_targets.iter().any(|name| target.starts_with(name)) {
             target = record.module_path().unwrap_or(target);
         }
         let mut named = Record::builder();
@@ -88,9 +88,8 @@ pub fn line(time: Duration, record: &Record<'_>) -> String {
     format!("{:06} {} {}\n", time.as_micros() / 100, topic(record), message(record))
 }
 
-/// Returns the topic of a record: its target, if that is a word in capitals. For the path
-/// of a module, the level decides. Then `TRCE` has only lines of the level `trace`,
-/// which dslogs hides at a terminal.
+/// Returns a record's target if it is an uppercase word, or else a topic derived from its level.
+/// Only the `trace` level maps to `TRCE`, which dslogs hides on a terminal.
 fn topic<'a>(record: &Record<'a>) -> &'a str {
     let target = record.target();
     let is_capital = |byte: u8| byte.is_ascii_uppercase() || byte.is_ascii_digit();
@@ -107,9 +106,8 @@ fn topic<'a>(record: &Record<'a>) -> &'a str {
     }
 }
 
-/// Returns the message of a record. If the message does not begin with a server,
-/// adds the server that the thread works for, so that dslogs can show the line in
-/// the server's column. The lines of the test belong to no server.
+/// Prefixes a record's message with the current thread's server, so that dslogs shows it in that
+/// column. Skips `TEST` lines, and messages that already start with a server.
 fn message(record: &Record<'_>) -> String {
     let message = record.args().to_string();
     let rest = message.strip_prefix('S').unwrap_or_default();

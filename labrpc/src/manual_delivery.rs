@@ -31,7 +31,7 @@ pub struct Message {
     is_reply: bool,
     payload: Payload,
     /// The channel to the caller. `None` for a copy, and after `fail_call`.
-    progress: Option<Sender<Progress>>,
+    updates: Option<Sender<CallUpdate>>,
 }
 
 /// What a request and its reply share.
@@ -50,10 +50,10 @@ struct Call {
 }
 
 /// A progress update for the waiting caller.
-enum Progress {
+enum CallUpdate {
     /// The handler runs on this server, which may die.
-    Arrived(Route),
-    Answered,
+    HandlerStarted(Route),
+    HandlerReturned,
     Reply(Result<Payload, CallError>),
 }
 
@@ -71,16 +71,16 @@ pub(crate) fn call(
         number,
         method: method.to_string(),
         end: route.end,
-        to: route.id,
+        to: route.server_id,
         name: route.name.clone(),
         caller_clock: clocks::current(),
         caller_server: thread::server(),
         caller_label: call::caller(),
-        callee: route.server.owner,
+        callee: route.incarnation.owner,
     };
     let request = payload.content().map(|content| format!("{method} {content}"));
-    let (progress, received) = unbounded();
-    Message { call: call.clone(), is_reply: false, payload, progress: Some(progress) }
+    let (updates, received) = unbounded();
+    Message { call: call.clone(), is_reply: false, payload, updates: Some(updates) }
         .send_to_inbox();
     let Some(reply) = call.wait(network, &received, deadline).transpose()? else {
         call::sleep_capped(FAIL_DELAY, deadline);
@@ -94,17 +94,17 @@ impl Call {
     fn wait(
         &self,
         network: &Core,
-        progress: &Receiver<Progress>,
+        updates: &Receiver<CallUpdate>,
         deadline: Option<Instant>,
     ) -> Option<Result<Payload, CallError>> {
         let Call { end, number: call, to, .. } = *self;
         let mut handled_by = None;
         loop {
             let check = Instant::now() + LIVENESS_INTERVAL;
-            match progress.recv_deadline(check.min(deadline.unwrap_or(check))) {
-                Ok(Progress::Arrived(route)) => handled_by = Some(route),
-                Ok(Progress::Answered) => handled_by = None,
-                Ok(Progress::Reply(reply)) => return Some(reply),
+            match updates.recv_deadline(check.min(deadline.unwrap_or(check))) {
+                Ok(CallUpdate::HandlerStarted(route)) => handled_by = Some(route),
+                Ok(CallUpdate::HandlerReturned) => handled_by = None,
+                Ok(CallUpdate::Reply(reply)) => return Some(reply),
                 Err(RecvTimeoutError::Disconnected) if handled_by.is_none() => return None,
                 Err(RecvTimeoutError::Timeout) if call::has_passed(deadline) => {
                     trace::event(events::GiveUp { end, call, bytes: 0, to: Some(to) });
@@ -152,17 +152,17 @@ impl Message {
         self.payload.clone().into_bytes()
     }
 
-    /// Delivers the message. A request goes to the server that has the name now, even after a
-    /// restart. Returns false if the message is lost, because no server or caller is there for it.
+    /// Delivers the message. A request goes to the current server of that name, even after a
+    /// restart. Returns false, and drops the message, if its receiver is gone.
     pub fn deliver(self) -> bool {
         if self.is_reply {
-            if self.notify(Progress::Reply(Ok(self.payload.clone()))) {
+            if self.notify_caller(CallUpdate::Reply(Ok(self.payload.clone()))) {
                 return true;
             }
         } else if let Some((route, server)) = self.route() {
             let name = format!("{}/{}", route.name, self.call.method);
-            thread::on_behalf_of(route.server.owner, || {
-                thread::go(name, move || self.handle(&route, &server));
+            thread::on_behalf_of(route.incarnation.owner, || {
+                thread::go(name, move || self.run_handler(&route, &server));
             });
             return true;
         }
@@ -180,9 +180,9 @@ impl Message {
         });
     }
 
-    /// Lets the call fail, although the message is still on its way.
+    /// Fails the call, but leaves the message in flight.
     pub fn fail_call(&mut self) {
-        self.progress = None;
+        self.updates = None;
     }
 
     /// Returns a copy of a request. Nobody waits for its reply. Returns `None` for a reply, because
@@ -197,39 +197,41 @@ impl Message {
             call::record_request(end, number, Some(to), self.method(), &self.payload);
         });
         let call = Call { number, ..self.call.clone() };
-        Some(Message { call, is_reply: false, payload: self.payload.clone(), progress: None })
+        Some(Message { call, is_reply: false, payload: self.payload.clone(), updates: None })
     }
 
     fn route(&self) -> Option<(Route, Arc<Server>)> {
         let Call { network, end, to, name, .. } = &self.call;
         let target = network.upgrade()?.server(name)?;
-        let server = Arc::clone(&target.incarnation);
+        let incarnation = Arc::clone(&target.incarnation);
         let ingress = <_>::default();
-        Some((Route { end: *end, id: *to, name: name.clone(), server, ingress }, target))
+        let route = Route { end: *end, server_id: *to, name: name.clone(), incarnation, ingress };
+        Some((route, target))
     }
 
     /// Runs the handler of a request, and posts the reply if the server still runs.
-    fn handle(self, route: &Route, server: &Server) {
+    fn run_handler(self, route: &Route, server: &Server) {
         let Call { network, number, method, caller_label, .. } = &self.call;
-        self.notify(Progress::Arrived(route.clone()));
-        trace::event(events::Deliver { to: route.id, call: *number, bytes: self.payload.size() });
+        self.notify_caller(CallUpdate::HandlerStarted(route.clone()));
+        let to = route.server_id;
+        trace::event(events::Deliver { to, call: *number, bytes: self.payload.size() });
         if let Some(request) = self.payload.describe_request(method, || caller_label.clone()) {
             last_received::record(request);
         }
         match server.answer(method, self.payload.clone()) {
             Ok(payload) if network.upgrade().is_some_and(|network| network.is_current(route)) => {
                 call::record_reply_sent(*number, &payload);
-                self.notify(Progress::Answered);
+                self.notify_caller(CallUpdate::HandlerReturned);
                 Message { is_reply: true, payload, ..self }.send_to_inbox();
             }
             Ok(_) => {}
-            Err(error) => _ = self.notify(Progress::Reply(Err(error))),
+            Err(error) => _ = self.notify_caller(CallUpdate::Reply(Err(error))),
         }
     }
 
     /// Sends an update to the caller, and returns whether it is still waiting.
-    fn notify(&self, progress: Progress) -> bool {
-        self.progress.as_ref().is_some_and(|caller| caller.send(progress).is_ok())
+    fn notify_caller(&self, updates: CallUpdate) -> bool {
+        self.updates.as_ref().is_some_and(|caller| caller.send(updates).is_ok())
     }
 
     fn send_to_inbox(self) {

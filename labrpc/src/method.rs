@@ -17,13 +17,12 @@ pub(crate) type Handler = Arc<dyn Fn(Payload) -> Result<Option<Payload>, CallErr
 /// A method of a service on a server.
 pub(crate) struct Method {
     handler: Handler,
-    /// The name of the threads that run the handler.
-    thread: OnceLock<ThreadName>,
+    thread_name: OnceLock<ThreadName>,
 }
 
 impl Method {
     pub(crate) fn new(handler: Handler) -> Self {
-        Method { handler, thread: OnceLock::new() }
+        Method { handler, thread_name: OnceLock::new() }
     }
 
     pub(crate) fn handler(&self) -> &Handler {
@@ -32,6 +31,6 @@ impl Method {
 
     /// Returns the name of the handler's threads, `SERVER/Service.Method`, created on first use.
     pub(crate) fn thread_name(&self, server: &Name, method: MethodName<'_>) -> ThreadName {
-        self.thread.get_or_init(|| format!("{server}/{method}").into()).clone()
+        self.thread_name.get_or_init(|| format!("{server}/{method}").into()).clone()
     }
 }

@@ -10,7 +10,7 @@ use crate::error::CallError;
 pub struct MethodName<'a> {
     full: &'a str,
     /// The position of the dot, so that a call searches for the dot only once.
-    dot: usize,
+    dot_index: usize,
 }
 
 impl<'a> MethodName<'a> {
@@ -22,7 +22,7 @@ impl<'a> MethodName<'a> {
     pub fn parse(full: &'a str) -> Result<Self, CallError> {
         // In such a short text, a plain loop finds the dot faster than `rfind`.
         match full.bytes().rposition(|byte| byte == b'.') {
-            Some(dot) => Ok(Self { full, dot }),
+            Some(dot_index) => Ok(Self { full, dot_index }),
             None => Err(CallError::NoDot { method: full.to_string() }),
         }
     }
@@ -34,12 +34,12 @@ impl<'a> MethodName<'a> {
 
     /// Returns the name of the service: the part before the dot.
     pub(crate) fn service(self) -> &'a str {
-        &self.full[..self.dot]
+        &self.full[..self.dot_index]
     }
 
     /// Returns the name of the method within its service.
     pub(crate) fn method(self) -> &'a str {
-        &self.full[self.dot + 1..]
+        &self.full[self.dot_index + 1..]
     }
 }
 

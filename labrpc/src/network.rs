@@ -1,4 +1,4 @@
-//! The simulated network: its settings and its wiring.
+//! The simulated network's API for connecting clients to servers and configuring faults.
 
 pub(crate) mod core;
 mod server_faults;
@@ -60,7 +60,7 @@ impl Network {
         self.core.state.lock().conditions.lost_per_mille = per_mille;
     }
 
-    /// Makes every call after the first `max` panic, to bound each try in a search for short runs.
+    /// Makes every call after the first `max` panic, to bound each attempt to find a shorter run.
     pub fn limit_calls(&self, max: u64) {
         self.core.max_calls.store(max, std::sync::atomic::Ordering::Relaxed);
     }

@@ -14,7 +14,7 @@ const MAX_BYTES: usize = 8000;
 const MAX_BRIEF_BYTES: usize = 1600;
 
 /// The number of characters that a long string keeps at each end. Appends change only the end.
-const CHARS_PER_END: usize = 2000;
+const HEAD_TAIL_CHARS: usize = 2000;
 
 /// Formats a value as JSON. Truncated output ends with `...`.
 pub(crate) fn describe<T: Serialize + ?Sized>(value: &T, is_brief: bool) -> String {
@@ -45,7 +45,7 @@ struct ReadableFormatter;
 
 impl Formatter for ReadableFormatter {
     fn write_byte_array<W: ?Sized + Write>(&mut self, out: &mut W, bytes: &[u8]) -> io::Result<()> {
-        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), CHARS_PER_END))
+        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), HEAD_TAIL_CHARS))
     }
 
     fn write_string_fragment<W: ?Sized + Write>(
@@ -54,10 +54,10 @@ impl Formatter for ReadableFormatter {
         fragment: &str,
     ) -> io::Result<()> {
         // Most fragments are the names of fields.
-        if fragment.len() <= CHARS_PER_END {
+        if fragment.len() <= HEAD_TAIL_CHARS {
             return out.write_all(fragment.as_bytes());
         }
-        out.write_all(without_middle(fragment, CHARS_PER_END).as_bytes())
+        out.write_all(without_middle(fragment, HEAD_TAIL_CHARS).as_bytes())
     }
 }
 

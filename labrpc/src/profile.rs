@@ -1,4 +1,4 @@
-//! The two kinds of network that the labs have used.
+//! Selects which of MIT's networks to simulate: Go channels or Unix sockets.
 
 /// The kind of network: how a call fails, and what an unreliable network does.
 ///

@@ -35,7 +35,6 @@ impl RequestLimit {
         self.remaining.load(Relaxed) > 0
     }
 
-    /// Counts a request that has arrived.
     #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub(crate) fn count_request(&self) {
         // The number can already be zero: a request that was on its way when

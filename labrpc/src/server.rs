@@ -21,7 +21,7 @@ pub struct Server {
     /// In the order in which they were added. A server has few services, and each
     /// service few methods. So a call finds its method fastest in plain lists.
     services: Vec<Service>,
-    count: AtomicU64,
+    request_count: AtomicU64,
     limit: RequestLimit,
     pub(crate) incarnation: Arc<Incarnation>,
 }
@@ -30,8 +30,7 @@ pub struct Server {
 /// this, because a caller that crashes never drops what it holds.
 #[derive(Debug)]
 pub(crate) struct Incarnation {
-    /// The number that the tester uses for this server, if there is one. The
-    /// threads of the handlers belong to the server with this number.
+    /// The tester's index for this server, if any. Handler threads run on its behalf.
     pub(crate) owner: Option<usize>,
     /// Whether the network has deleted the server.
     deleted: AtomicBool,
@@ -49,7 +48,7 @@ impl Server {
         let owner = labrt::thread::server();
         Server {
             services: Vec::new(),
-            count: AtomicU64::new(0),
+            request_count: AtomicU64::new(0),
             limit: RequestLimit::new(),
             incarnation: Arc::new(Incarnation { owner, deleted: AtomicBool::new(false) }),
         }
@@ -83,7 +82,7 @@ impl Server {
 
     /// Returns the number of requests that have reached this server.
     pub fn count(&self) -> u64 {
-        self.count.load(Relaxed)
+        self.request_count.load(Relaxed)
     }
 
     /// Returns the tester's index for this server, if any.
@@ -91,7 +90,6 @@ impl Server {
         self.incarnation.owner
     }
 
-    /// Records that the network has deleted the server.
     pub(crate) fn set_deleted(&self) {
         self.incarnation.deleted.store(true, Relaxed);
     }
@@ -114,9 +112,8 @@ impl Server {
         reply.ok_or_else(|| CallError::Remote { text: format!("{method} has got no reply") })
     }
 
-    /// Counts a request that has arrived.
     pub(crate) fn count_request(&self) {
-        self.count.fetch_add(1, Relaxed);
+        self.request_count.fetch_add(1, Relaxed);
         self.limit.count_request();
     }
 

@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 use labrt::trace::{Form, Traced};
 
-use crate::ingress::Ingress;
+use crate::ingress::IngressFaults;
 use crate::name::Name;
 use crate::server::{Incarnation, Server};
 
@@ -43,8 +43,7 @@ impl Traced for ServerId {
 struct End {
     enabled: bool,
     server: Option<ServerId>,
-    /// The server to which the end was connected before it was deleted.
-    old_server: Option<ServerId>,
+    server_before_delete: Option<ServerId>,
 }
 
 /// A server name, and the server that has this name now.
@@ -52,9 +51,9 @@ struct End {
 struct ServerSlot {
     name: Name,
     server: Option<Arc<Server>>,
-    ingress: Ingress,
+    ingress: IngressFaults,
     /// An anonymous end to this server name, which therefore cannot be disabled.
-    bypass: Option<EndId>,
+    bypass_end: Option<EndId>,
 }
 
 /// The route of a request, to the server incarnation that was connected when it was sent.
@@ -62,13 +61,11 @@ struct ServerSlot {
 pub(crate) struct Route {
     /// The end that sent the request.
     pub(crate) end: EndId,
-    /// The number of the server's name.
-    pub(crate) id: ServerId,
+    pub(crate) server_id: ServerId,
     pub(crate) name: Name,
-    /// The server object. After a restart, the name belongs to another object.
-    pub(crate) server: Arc<Incarnation>,
-    /// The faults for the server's incoming requests.
-    pub(crate) ingress: Ingress,
+    /// A restart gives the name to a new incarnation.
+    pub(crate) incarnation: Arc<Incarnation>,
+    pub(crate) ingress: IngressFaults,
 }
 
 /// All ends and servers of a network.
@@ -79,7 +76,7 @@ pub(crate) struct Topology {
     ends: Vec<End>,
     server_ids: BTreeMap<Name, ServerId>,
     /// Indexed by id.
-    slots: Vec<ServerSlot>,
+    servers: Vec<ServerSlot>,
 }
 
 impl Topology {
@@ -100,7 +97,7 @@ impl Topology {
     pub(crate) fn delete_end(&mut self, name: &Name) -> EndId {
         let id = self.end_id(name);
         self.end_ids.remove(name);
-        self.ends[id.0] = End { old_server: self.ends[id.0].server, ..End::default() };
+        self.ends[id.0] = End { server_before_delete: self.ends[id.0].server, ..End::default() };
         id
     }
 
@@ -112,7 +109,6 @@ impl Topology {
         (end, server)
     }
 
-    /// Enables or disables an end.
     #[track_caller]
     pub(crate) fn enable(&mut self, end: &Name, enabled: bool) -> EndId {
         let end = self.end_id(end);
@@ -127,21 +123,20 @@ impl Topology {
         server: Option<Arc<Server>>,
     ) -> (ServerId, Option<Arc<Server>>) {
         let id = self.server_id(name);
-        (id, std::mem::replace(&mut self.slots[id.0].server, server))
+        (id, std::mem::replace(&mut self.servers[id.0].server, server))
     }
 
     pub(crate) fn server(&self, name: &Name) -> Option<&Arc<Server>> {
-        self.slots[self.server_ids.get(name)?.0].server.as_ref()
+        self.servers[self.server_ids.get(name)?.0].server.as_ref()
     }
 
-    /// Changes the faults of a server name.
     pub(crate) fn change_ingress(
         &mut self,
         name: Name,
-        change: impl FnOnce(&mut Ingress),
+        change: impl FnOnce(&mut IngressFaults),
     ) -> ServerId {
         let id = self.server_id(name);
-        change(&mut self.slots[id.0].ingress);
+        change(&mut self.servers[id.0].ingress);
         id
     }
 
@@ -149,9 +144,9 @@ impl Topology {
     /// there is one.
     pub(crate) fn route(&mut self, end: EndId) -> Option<(Route, Arc<Server>)> {
         let End { enabled: true, server: Some(id), .. } = self.ends[end.0] else { return None };
-        let slot = &mut self.slots[id.0];
+        let slot = &mut self.servers[id.0];
         let server = Arc::clone(slot.server.as_ref().filter(|server| server.is_open())?);
-        if slot.ingress.deaf {
+        if slot.ingress.drops_requests {
             return None;
         }
         let ingress = slot.ingress.clone();
@@ -159,38 +154,37 @@ impl Topology {
             slot.server = None;
         }
         let name = slot.name.clone();
-        Some((Route { end, id, name, server: Arc::clone(&server.incarnation), ingress }, server))
+        let incarnation = Arc::clone(&server.incarnation);
+        Some((Route { end, server_id: id, name, incarnation, ingress }, server))
     }
 
     /// Returns the owner of the server to which an end leads. If the end is enabled, also
     /// returns the bypass to that server's name.
     pub(crate) fn destination(&mut self, end: EndId) -> (Option<usize>, Option<EndId>) {
         let End { enabled, server: Some(id), .. } = self.ends[end.0] else { return (None, None) };
-        let slot = &mut self.slots[id.0];
-        let bypass = *slot.bypass.get_or_insert_with(|| {
-            self.ends.push(End { enabled: true, server: Some(id), old_server: None });
+        let slot = &mut self.servers[id.0];
+        let bypass_end = *slot.bypass_end.get_or_insert_with(|| {
+            self.ends.push(End { enabled: true, server: Some(id), server_before_delete: None });
             EndId(self.ends.len() - 1)
         });
-        (slot.server.as_ref().and_then(|server| server.owner()), enabled.then_some(bypass))
+        (slot.server.as_ref().and_then(|server| server.owner()), enabled.then_some(bypass_end))
     }
 
-    /// Returns the server name to which an end leads, or has led before it was deleted.
-    pub(crate) fn target(&self, end: EndId) -> Option<&Name> {
-        let End { server, old_server, .. } = self.ends[end.0];
-        server.or(old_server).map(|id| &self.slots[id.0].name)
+    /// Returns the server name to which an end is connected, or was before its deletion.
+    pub(crate) fn server_name(&self, end: EndId) -> Option<&Name> {
+        let End { server, server_before_delete, .. } = self.ends[end.0];
+        server.or(server_before_delete).map(|id| &self.servers[id.0].name)
     }
 
-    /// Returns whether a route is still valid. Its end must be enabled, and the
-    /// server's name must still belong to the same server object. After a
-    /// restart the name belongs to another object.
+    /// Returns whether a route's end is still enabled, and its server is still the current one.
     pub(crate) fn is_alive(&self, route: &Route) -> bool {
         self.ends[route.end.0].enabled && self.is_current(route)
     }
 
     /// Returns whether the server's name still belongs to the same incarnation.
     pub(crate) fn is_current(&self, route: &Route) -> bool {
-        let now = self.slots[route.id.0].server.as_ref();
-        now.is_some_and(|server| Arc::ptr_eq(&server.incarnation, &route.server))
+        let now = self.servers[route.server_id.0].server.as_ref();
+        now.is_some_and(|server| Arc::ptr_eq(&server.incarnation, &route.incarnation))
     }
 
     #[track_caller]
@@ -204,15 +198,15 @@ impl Topology {
     /// Returns the id of a server name. The first use of a name assigns a new
     /// id.
     fn server_id(&mut self, name: Name) -> ServerId {
-        let slots = &mut self.slots;
+        let servers = &mut self.servers;
         *self.server_ids.entry(name).or_insert_with_key(|name| {
-            slots.push(ServerSlot {
+            servers.push(ServerSlot {
                 name: name.clone(),
                 server: None,
-                ingress: Ingress::default(),
-                bypass: None,
+                ingress: IngressFaults::default(),
+                bypass_end: None,
             });
-            ServerId(slots.len() - 1)
+            ServerId(servers.len() - 1)
         })
     }
 }

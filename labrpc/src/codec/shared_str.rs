@@ -1,4 +1,4 @@
-//! Strings that share the memory of their message.
+//! A zero-copy string that points into the RPC message from which it was decoded.
 
 use std::cmp::Ordering;
 use std::fmt;
@@ -32,7 +32,7 @@ enum Storage {
 }
 
 impl SharedStr {
-    /// Copies a short text, and calls `share` with a long one.
+    /// Stores a short string inline, and calls `share` for a long one.
     #[inline]
     fn new(text: &str, share: impl FnOnce(&[u8]) -> Bytes) -> Self {
         let mut bytes = [0; MAX_INLINE_LEN];

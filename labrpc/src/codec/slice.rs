@@ -18,31 +18,31 @@ thread_local! {
     /// The message that this thread is decoding; [`with_message`] keeps it alive. All
     /// simulated threads can share this value, because the simulator never
     /// switches to another thread while a thread decodes.
-    static MESSAGE: Cell<Option<NonNull<Bytes>>> = const { Cell::new(None) };
+    static CURRENT_MESSAGE: Cell<Option<NonNull<Bytes>>> = const { Cell::new(None) };
 }
 
 /// Calls `decode` with a message. During this call, [`slice_of_message`] can
 /// return slices that share the message's memory.
 pub(super) fn with_message<R>(message: Bytes, decode: impl FnOnce(&[u8]) -> R) -> R {
-    let _outer = MessageGuard(MESSAGE.replace(Some(NonNull::from(&message))));
+    let _outer = MessageGuard(CURRENT_MESSAGE.replace(Some(NonNull::from(&message))));
     decode(&message)
 }
 
-/// Restores the previous [`MESSAGE`] on drop, because a field can itself be an encoded message.
+/// Restores the previous [`CURRENT_MESSAGE`] on drop, because encoded messages can nest.
 struct MessageGuard(Option<NonNull<Bytes>>);
 
 impl Drop for MessageGuard {
     fn drop(&mut self) {
-        MESSAGE.set(self.0);
+        CURRENT_MESSAGE.set(self.0);
     }
 }
 
 /// Returns `bytes` as a slice of the message that this thread is decoding. If
 /// `bytes` is not a part of such a message, returns a copy.
 pub(super) fn slice_of_message(bytes: &[u8]) -> Bytes {
-    let Some(message) = MESSAGE.get() else { return Bytes::copy_from_slice(bytes) };
+    let Some(message) = CURRENT_MESSAGE.get() else { return Bytes::copy_from_slice(bytes) };
     // SAFETY: the message still exists, because `with_message` owns it, and resets
-    // `MESSAGE` before it drops the message.
+    // `CURRENT_MESSAGE` before it drops the message.
     let message = unsafe { message.as_ref() };
     let start = (bytes.as_ptr() as usize).wrapping_sub(message.as_ptr() as usize);
     match start.checked_add(bytes.len()) {
@@ -98,7 +98,7 @@ mod tests {
     use super::*;
 
     #[derive(Debug, PartialEq, Serialize, Deserialize)]
-    struct Letter {
+    struct TestMessage {
         number: u64,
         #[serde(with = "super")]
         text: Bytes,
@@ -106,47 +106,47 @@ mod tests {
 
     #[test]
     fn field_is_a_slice_of_its_message() {
-        let letter = Letter { number: 7, text: Bytes::from_static(b"text") };
-        let bytes = encode(&letter);
+        let value = TestMessage { number: 7, text: Bytes::from_static(b"text") };
+        let bytes = encode(&value);
         assert_eq!(bytes, encode(&(7u64, Bytes::from_static(b"text"))), "the format differs");
         let message = Bytes::from(bytes);
-        let (range, copy) = (message.as_ptr_range(), decode::<Letter>(&message));
-        let slice = decode_message::<Letter>(message.clone());
-        assert_eq!((copy.as_ref(), slice.as_ref()), (Ok(&letter), Ok(&letter)));
-        let is_inside = |letter: &Letter| range.contains(&letter.text.as_ptr());
+        let (range, copy) = (message.as_ptr_range(), decode::<TestMessage>(&message));
+        let slice = decode_message::<TestMessage>(message.clone());
+        assert_eq!((copy.as_ref(), slice.as_ref()), (Ok(&value), Ok(&value)));
+        let is_inside = |value: &TestMessage| range.contains(&value.text.as_ptr());
         assert!(!is_inside(&copy.expect("the message is valid")));
         assert!(is_inside(&slice.expect("the message is valid")));
     }
 
     /// A field that holds an encoded message and decodes it while the outer message
     /// is being decoded.
-    struct Envelope(Letter);
+    struct NestedMessage(TestMessage);
 
-    impl<'de> Deserialize<'de> for Envelope {
+    impl<'de> Deserialize<'de> for NestedMessage {
         fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
             let inner = deserialize(deserializer)?;
-            decode_message(inner).map(Envelope).map_err(D::Error::custom)
+            decode_message(inner).map(NestedMessage).map_err(D::Error::custom)
         }
     }
 
     #[test]
     fn inner_message_does_not_replace_the_outer_one() {
-        let letter = || Letter { number: 7, text: Bytes::from_static(b"text") };
-        let message = Bytes::from(encode(&(Bytes::from(encode(&letter())), letter())));
+        let value = || TestMessage { number: 7, text: Bytes::from_static(b"text") };
+        let message = Bytes::from(encode(&(Bytes::from(encode(&value())), value())));
         let range = message.as_ptr_range();
-        let decoded = decode_message::<(Envelope, Letter)>(message);
-        let Ok((Envelope(inner), outer)) = decoded else {
+        let decoded = decode_message::<(NestedMessage, TestMessage)>(message);
+        let Ok((NestedMessage(inner), outer)) = decoded else {
             panic!("the message is valid: both fields are letters")
         };
-        assert_eq!((&inner, &outer), (&letter(), &letter()));
+        assert_eq!((&inner, &outer), (&value(), &value()));
         assert!(range.contains(&inner.text.as_ptr()) && range.contains(&outer.text.as_ptr()));
     }
 
     #[test]
     fn truncated_message_is_rejected() {
-        let letter = Letter { number: 7, text: Bytes::from_static(b"text") };
-        let bytes = Bytes::from(encode(&letter));
-        assert!(decode_message::<Letter>(bytes.slice(..bytes.len() - 1)).is_err());
-        assert_eq!(decode_message::<Letter>(bytes), Ok(letter));
+        let value = TestMessage { number: 7, text: Bytes::from_static(b"text") };
+        let bytes = Bytes::from(encode(&value));
+        assert!(decode_message::<TestMessage>(bytes.slice(..bytes.len() - 1)).is_err());
+        assert_eq!(decode_message::<TestMessage>(bytes), Ok(value));
     }
 }

@@ -22,12 +22,10 @@ pub(crate) struct Core {
     pub(super) interceptor: OnceLock<Interceptor>,
     pub(crate) inbox: OnceLock<Inbox>,
     pub(super) max_calls: AtomicU64,
-    calls: AtomicU64,
-    bytes: AtomicU64,
+    call_count: AtomicU64,
+    byte_count: AtomicU64,
 }
 
-/// An end's reference to its network. The reference does not keep the network
-/// alive.
 pub(crate) type WeakCore = Weak<Core>;
 
 /// The part of the state that a lock protects.
@@ -35,15 +33,15 @@ pub(super) struct NetworkState {
     pub(super) conditions: Conditions,
     pub(super) topology: Topology,
     /// This is set if the network is closed. A closed network never opens again.
-    pub(super) closed: Option<ShouldReturn>,
+    pub(super) closed: Option<ReturnsAfterClose>,
 }
 
 /// Whether a call to this server on a closed network returns, instead of ending its thread.
-type ShouldReturn = Box<dyn Fn(&Name) -> bool + Send>;
+type ReturnsAfterClose = Box<dyn Fn(&Name) -> bool + Send>;
 
 pub(crate) struct NetworkClosed {
     /// Whether the call returns, instead of ending its thread.
-    pub(crate) returns: bool,
+    pub(crate) call_returns: bool,
 }
 
 pub(crate) struct AcceptedCall {
@@ -72,8 +70,8 @@ impl Core {
             interceptor: OnceLock::new(),
             inbox: OnceLock::new(),
             max_calls: u64::MAX.into(),
-            calls: 0.into(),
-            bytes: 0.into(),
+            call_count: 0.into(),
+            byte_count: 0.into(),
         }
     }
 
@@ -83,10 +81,11 @@ impl Core {
         assert!(self.call_count() < self.max_calls.load(Relaxed), "the network has too many calls");
         let mut state = self.state.lock();
         if let Some(returns) = &state.closed {
-            return Err(NetworkClosed { returns: state.topology.target(end).is_some_and(returns) });
+            let call_returns = state.topology.server_name(end).is_some_and(returns);
+            return Err(NetworkClosed { call_returns });
         }
-        let number = self.calls.fetch_add(1, Relaxed) + 1;
-        self.bytes.fetch_add(bytes, Relaxed);
+        let number = self.call_count.fetch_add(1, Relaxed) + 1;
+        self.byte_count.fetch_add(bytes, Relaxed);
         let route = state.topology.route(end);
         let mut conditions = state.conditions;
         conditions.reliable &= !route.as_ref().is_some_and(|(route, _)| route.ingress.unreliable);
@@ -99,7 +98,7 @@ impl Core {
         match state.conditions.profile {
             Profile::Channels => state.topology.is_alive(route),
             // An open connection lasts until one of its processes ends.
-            Profile::Sockets => !route.server.is_deleted(),
+            Profile::Sockets => !route.incarnation.is_deleted(),
         }
     }
 
@@ -108,7 +107,6 @@ impl Core {
         self.state.lock().topology.is_current(route)
     }
 
-    /// Returns the server that has this name now.
     pub(crate) fn server(&self, name: &Name) -> Option<Arc<Server>> {
         self.state.lock().topology.server(name).cloned()
     }
@@ -121,17 +119,17 @@ impl Core {
 
     /// Counts the bytes of a delivered reply.
     pub(crate) fn count_reply(&self, bytes: u64) {
-        self.bytes.fetch_add(bytes, Relaxed);
+        self.byte_count.fetch_add(bytes, Relaxed);
     }
 
     /// Returns the number of calls, including lost calls.
     pub(super) fn call_count(&self) -> u64 {
-        self.calls.load(Relaxed)
+        self.call_count.load(Relaxed)
     }
 
     /// Returns the number of payload bytes in all arguments sent and all
     /// replies delivered.
     pub(super) fn byte_count(&self) -> u64 {
-        self.bytes.load(Relaxed)
+        self.byte_count.load(Relaxed)
     }
 }

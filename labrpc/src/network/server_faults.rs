@@ -6,7 +6,7 @@ use labrt::time::Duration;
 use labrt::trace;
 
 use crate::events;
-use crate::ingress::Ingress;
+use crate::ingress::IngressFaults;
 use crate::name::Name;
 use crate::network::Network;
 use crate::topology::ServerId;
@@ -26,7 +26,7 @@ impl Network {
 
     /// Starts or stops dropping new requests to a server, even its own. It can still call others.
     pub fn set_deaf(&self, server: impl Into<Name>, deaf: bool) {
-        let peer = self.change_ingress(server, |ingress| ingress.deaf = deaf);
+        let peer = self.change_ingress(server, |ingress| ingress.drops_requests = deaf);
         trace::event(events::Deaf { peer, on: deaf });
     }
 
@@ -84,7 +84,7 @@ impl Network {
     fn change_ingress(
         &self,
         server: impl Into<Name>,
-        change: impl FnOnce(&mut Ingress),
+        change: impl FnOnce(&mut IngressFaults),
     ) -> ServerId {
         self.core.state.lock().topology.change_ingress(server.into(), change)
     }

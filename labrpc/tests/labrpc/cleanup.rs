@@ -38,7 +38,7 @@ fn assert_ended_quietly((ended, returned): (channel::Receiver<()>, Arc<AtomicBoo
 #[test]
 fn call_after_cleanup_ends_its_thread() {
     tester::test("Test: cleanup ends a clerk that was left over", |_| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         let clerk =
             spawn_watched(
                 move || while end.call::<_, i64>("JunkServer.Handler1", "1").is_some() {},
@@ -57,7 +57,7 @@ fn call_after_cleanup_ends_its_thread() {
 #[test]
 fn cleanup_does_not_fail_a_clerk_that_waits_for_its_threads() {
     tester::test("Test: cleanup ends a clerk with two threads", |_| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         net.network.cleanup();
         assert_ended_quietly(spawn_watched(move || {
             let call = thread::spawn(move || end.call::<_, i64>("JunkServer.Handler1", "1"));
@@ -146,7 +146,7 @@ fn accepted_call_survives_cleanup() {
 #[test]
 fn crashed_caller_does_not_keep_the_server_alive() {
     tester::test_in_virtual_time("Test: callers crash during their calls", |_| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         // Some of the callers wait for a lost request, and the others for a reply.
         net.network.set_reliable(false);
         let callers = thread::Process::new();

@@ -29,7 +29,7 @@ use crate::junk_server::{JunkArgs, JunkNet, JunkReply, short_latency};
 #[test]
 fn basic() {
     tester::test("Test: basic RPC", |_| {
-        let (_net, end) = JunkNet::standard();
+        let (_net, end) = JunkNet::with_client();
         let reply: Option<String> = end.call("JunkServer.Handler2", &111i64);
         assert_eq!(reply.as_deref(), Some("handler2-111"), "wrong reply from Handler2");
         let reply: Option<i64> = end.call("JunkServer.Handler1", "9099");
@@ -40,7 +40,7 @@ fn basic() {
 #[test]
 fn types() {
     tester::test("Test: struct arguments and replies", |_| {
-        let (_net, end) = JunkNet::standard();
+        let (_net, end) = JunkNet::with_client();
         let args = JunkArgs { x: 0 };
         let reply: Option<JunkReply> = end.call("JunkServer.Handler4", &args);
         assert_eq!(reply, Some(JunkReply { x: "pointer".into() }), "wrong reply from Handler4");
@@ -204,7 +204,7 @@ fn regression_1() {
 #[test]
 fn killed() {
     tester::test("Test: a call fails when its server is killed", |_| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         let (done_tx, done) = channel::unbounded();
         thread::spawn(move || {
             let reply: Option<i64> = end.call("JunkServer.Handler3", &99i64);
@@ -222,7 +222,7 @@ fn killed() {
 #[test]
 fn benchmark() {
     tester::test("Test: 100000 calls", |ctx| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         net.network.set_latency(short_latency());
         let start = Instant::now();
         for _ in 0..100_000 {
@@ -238,7 +238,7 @@ fn benchmark() {
 #[test]
 fn long_delay_race_2025() {
     tester::test("Test: long delays may be switched at any time", |_| {
-        let (net, end) = JunkNet::standard();
+        let (net, end) = JunkNet::with_client();
         assert_eq!(end.call("JunkServer.Handler1", "9099"), Some(9099i64));
         net.network.set_long_delays(true);
         net.network.delete_server("server99");

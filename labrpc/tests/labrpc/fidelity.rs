@@ -1,4 +1,4 @@
-//! The network behaves as the course's network does.
+//! Tests that the simulated network has the same delays and losses as MIT's Go package.
 //!
 //! This table describes the behaviour of the Go package. There is one test per
 //! row. Each run has a random seed, so the measured shares and means differ
@@ -28,53 +28,56 @@ use labrt::time::Duration;
 use labrt::{Clock, thread};
 
 use crate::fixture::{
-    Fixture, PAYLOAD_BYTES, assert_result, assert_share, assert_uniform, call, count_answered,
-    load_shape, mean_slack, ms, slack,
+    Fixture, PAYLOAD_BYTES, assert_rate, assert_result, assert_uniform, call, callers_and_calls,
+    count_answered, mean_tolerance, ms, tolerance,
 };
 
 #[test]
 fn reliable_network_replies_immediately() {
     tester::test("Test: fidelity, reliable", |_| {
-        let rig = Fixture::new();
-        let calls = rig.calls(20, 20);
+        let fixture = Fixture::new();
+        let calls = fixture.call_concurrently(20, 20);
         assert_eq!(count_answered(&calls), 400);
         assert_uniform(&calls, 0);
-        rig.assert_counted(&calls);
-        assert_eq!(rig.server_count(), 400);
+        fixture.assert_rpc_stats(&calls);
+        assert_eq!(fixture.request_count(), 400);
     });
 }
 
 #[test]
 fn unreliable_network_loses_and_delays() {
     tester::test("Test: fidelity, unreliable", |_| {
-        let rig = Fixture::new();
-        rig.network.set_reliable(false);
-        let (callers, each) = load_shape();
-        let calls = rig.calls(callers, each);
+        let fixture = Fixture::new();
+        fixture.network.set_reliable(false);
+        let (callers, each) = callers_and_calls();
+        let calls = fixture.call_concurrently(callers, each);
         let total = calls.len() as u64;
-        let handled = rig.handlers.ended.load(Relaxed);
+        let handled = fixture.handlers.ended.load(Relaxed);
         let answers = count_answered(&calls) as u64;
-        assert_share(handled, total, 0.9);
-        assert_share(handled - answers, handled, 0.1);
-        assert_share(answers, total, 0.81);
+        assert_rate(handled, total, 0.9);
+        assert_rate(handled - answers, handled, 0.1);
+        assert_rate(answers, total, 0.81);
         assert_uniform(&calls, 26);
-        rig.assert_counted(&calls);
-        assert_eq!(rig.server_count(), handled);
+        fixture.assert_rpc_stats(&calls);
+        assert_eq!(fixture.request_count(), handled);
     });
 }
 
 #[test]
 fn lost_reply_fails_after_the_handler() {
     tester::test("Test: fidelity, slow handlers on an unreliable network", |_| {
-        let rig = Fixture::new();
-        rig.network.set_reliable(false);
+        let fixture = Fixture::new();
+        fixture.network.set_reliable(false);
         for _ in 0..60 {
-            let before = rig.server_count();
-            let result = rig.call(30);
-            let handled = rig.server_count() > before;
+            let before = fixture.request_count();
+            let result = fixture.call(30);
+            let handled = fixture.request_count() > before;
             assert!(handled || !result.answered, "a reply without a handler");
             let wait = if handled { ms(30) } else { ms(0) };
-            assert!(result.after >= wait && result.after <= wait + ms(26) + slack(), "{result:?}");
+            assert!(
+                result.elapsed >= wait && result.elapsed <= wait + ms(26) + tolerance(),
+                "{result:?}"
+            );
         }
     });
 }
@@ -82,23 +85,25 @@ fn lost_reply_fails_after_the_handler() {
 #[test]
 fn long_reordering_delays_replies() {
     tester::test("Test: fidelity, long reordering", |_| {
-        let rig = Fixture::new();
-        rig.network.set_long_reordering(true);
-        let (callers, each) = load_shape();
-        let calls = rig.calls(callers, each);
+        let fixture = Fixture::new();
+        fixture.network.set_long_reordering(true);
+        let (callers, each) = callers_and_calls();
+        let calls = fixture.call_concurrently(callers, each);
         assert_eq!(count_answered(&calls), calls.len());
-        let held: Vec<f64> =
-            calls.iter().filter(|c| c.after >= ms(200)).map(|c| c.after.as_secs_f64()).collect();
-        assert_share(held.len() as u64, calls.len() as u64, 2.0 / 3.0);
+        let held: Vec<f64> = calls
+            .iter()
+            .filter(|c| c.elapsed >= ms(200))
+            .map(|c| c.elapsed.as_secs_f64())
+            .collect();
+        assert_rate(held.len() as u64, calls.len() as u64, 2.0 / 3.0);
         let longest = held.iter().copied().fold(0.0, f64::max);
-        assert!((1.9..=2.199 + slack().as_secs_f64()).contains(&longest), "longest={longest}");
+        assert!((1.9..=2.199 + tolerance().as_secs_f64()).contains(&longest), "longest={longest}");
         let mean = held.iter().sum::<f64>() / held.len() as f64;
-        assert!((0.66..0.74 + mean_slack().as_secs_f64()).contains(&mean), "mean={mean}");
-        rig.assert_counted(&calls);
+        assert!((0.66..0.74 + mean_tolerance().as_secs_f64()).contains(&mean), "mean={mean}");
+        fixture.assert_rpc_stats(&calls);
     });
 }
 
-/// A fault that a test applies to a network.
 type Fault = fn(&Network);
 
 /// Ways to leave an end without a route to a server.
@@ -114,17 +119,17 @@ const ROUTE_FAULTS: [(&str, Fault); 5] = [
 fn unreachable_server_fails_within_100_ms() {
     tester::test("Test: fidelity, dead ends", |_| {
         for (name, cut) in ROUTE_FAULTS {
-            let mut rig = Fixture::new();
-            let lonely = rig.network.make_end("lonely");
-            cut(&rig.network);
+            let mut fixture = Fixture::new();
+            let lonely = fixture.network.make_end("lonely");
+            cut(&fixture.network);
             if name == "unconnected" {
-                rig.end = lonely;
+                fixture.end = lonely;
             }
-            let calls = rig.calls(40, 20);
+            let calls = fixture.call_concurrently(40, 20);
             assert_eq!(count_answered(&calls), 0, "{name}");
             assert_uniform(&calls, 99);
-            rig.assert_counted(&calls);
-            assert_eq!(rig.handlers.started.load(Relaxed), 0, "{name}");
+            fixture.assert_rpc_stats(&calls);
+            assert_eq!(fixture.handlers.started.load(Relaxed), 0, "{name}");
         }
     });
 }
@@ -132,18 +137,18 @@ fn unreachable_server_fails_within_100_ms() {
 #[test]
 fn unreachable_server_fails_within_7_s_with_long_delays() {
     tester::test("Test: fidelity, dead ends with long delays", |_| {
-        let rig = Fixture::new();
-        rig.network.set_long_delays(true);
-        assert!(rig.network.is_long_delays());
-        rig.network.enable("end", false);
+        let fixture = Fixture::new();
+        fixture.network.set_long_delays(true);
+        assert!(fixture.network.is_long_delays());
+        fixture.network.enable("end", false);
         let (callers, each) =
-            if labrt::clock() == Clock::Virtual { load_shape() } else { (400, 1) };
-        let calls = rig.calls(callers, each);
+            if labrt::clock() == Clock::Virtual { callers_and_calls() } else { (400, 1) };
+        let calls = fixture.call_concurrently(callers, each);
         assert_eq!(count_answered(&calls), 0);
         assert_uniform(&calls, 6999);
-        let longest = calls.iter().map(|result| result.after).max().expect("there are calls");
+        let longest = calls.iter().map(|result| result.elapsed).max().expect("there are calls");
         assert!(longest >= ms(6600), "longest={longest:?}");
-        rig.assert_counted(&calls);
+        fixture.assert_rpc_stats(&calls);
     });
 }
 
@@ -152,47 +157,47 @@ fn unreachable_server_fails_within_7_s_with_long_delays() {
 #[test]
 fn call_on_a_disabled_end_fails_even_if_it_is_enabled_later() {
     tester::test("Test: fidelity, an end that comes back too late", |_| {
-        let rig = Fixture::new();
-        rig.network.enable("end", false);
-        let end = rig.end.clone();
+        let fixture = Fixture::new();
+        fixture.network.enable("end", false);
+        let end = fixture.end.clone();
         let caller = thread::spawn(move || call(&end, 0));
-        while rig.network.total_count() == 0 {
+        while fixture.network.total_count() == 0 {
             thread::sleep(ms(1));
         }
-        rig.network.enable("end", true);
+        fixture.network.enable("end", true);
         assert!(!caller.join().expect("the caller returns").answered);
-        assert!(rig.call(0).answered);
+        assert!(fixture.call(0).answered);
     });
 }
 
 #[test]
 fn caller_waits_for_a_slow_handler() {
     tester::test("Test: fidelity, slow handler", |_| {
-        let rig = Fixture::new();
-        assert_result(rig.call(450), true, 450);
-        assert_result(rig.call(1010), true, 1010);
+        let fixture = Fixture::new();
+        assert_result(fixture.call(450), true, 450);
+        assert_result(fixture.call(1010), true, 1010);
     });
 }
 
 /// Faults that cut off or remove a server while its handler runs.
-const FATAL_FAULTS: [Fault; 4] = [
+const MID_CALL_FAULTS: [Fault; 4] = [
     |network| network.enable("end", false),
     |network| network.delete_end("end"),
     |network| network.delete_server("server"),
     |network| network.add_server("server", Server::new()),
 ];
 
-/// For each fault in [`FATAL_FAULTS`], calls a handler that takes `handler` ms, and
-/// applies the fault after 50 ms. Asserts that each call fails `after` ms after
+/// For each fault in [`MID_CALL_FAULTS`], calls a handler that takes `handler` ms, and
+/// applies the fault after 50 ms. Asserts that each call fails `elapsed` ms after
 /// its start.
 #[track_caller]
-fn assert_fails_after(handler: u64, after: u64) {
-    for kill in FATAL_FAULTS {
-        let rig = Fixture::new();
-        let result = rig.call_with_fault(handler, kill);
-        assert_result(result, false, after);
-        rig.assert_counted(&[result]);
-        rig.assert_handlers_end(1);
+fn assert_fails_after(handler: u64, elapsed: u64) {
+    for kill in MID_CALL_FAULTS {
+        let fixture = Fixture::new();
+        let result = fixture.call_with_fault(handler, kill);
+        assert_result(result, false, elapsed);
+        fixture.assert_rpc_stats(&[result]);
+        fixture.assert_handlers_end(1);
     }
 }
 
@@ -211,14 +216,14 @@ fn caller_notices_a_death_when_the_handler_returns() {
 #[test]
 fn caller_does_not_notice_a_short_cut_between_two_checks() {
     tester::test("Test: fidelity, an end off and on again", |_| {
-        let rig = Fixture::new();
-        let result = rig.call_with_fault(450, |network| {
+        let fixture = Fixture::new();
+        let result = fixture.call_with_fault(450, |network| {
             network.enable("end", false);
             thread::sleep(ms(20));
             network.enable("end", true);
         });
         assert_result(result, true, 450);
-        rig.assert_counted(&[result]);
+        fixture.assert_rpc_stats(&[result]);
     });
 }
 
@@ -226,10 +231,10 @@ fn caller_does_not_notice_a_short_cut_between_two_checks() {
 #[test]
 fn new_connection_does_not_affect_calls_in_progress() {
     tester::test("Test: fidelity, an end connected elsewhere", |_| {
-        let rig = Fixture::new();
-        let result = rig.call_with_fault(450, |network| network.connect("end", "elsewhere"));
+        let fixture = Fixture::new();
+        let result = fixture.call_with_fault(450, |network| network.connect("end", "elsewhere"));
         assert_result(result, true, 450);
-        assert!(!rig.call(0).answered);
+        assert!(!fixture.call(0).answered);
     });
 }
 
@@ -240,34 +245,34 @@ fn new_connection_does_not_affect_calls_in_progress() {
 #[test]
 fn delayed_reply_survives_all_faults() {
     tester::test("Test: fidelity, replies on the wire", |_| {
-        let rig = Fixture::new();
-        rig.network.set_long_reordering(true);
+        let fixture = Fixture::new();
+        fixture.network.set_long_reordering(true);
         let calls = 300;
         let callers: Vec<_> = (0..calls)
             .map(|_| {
-                let end = rig.end.clone();
+                let end = fixture.end.clone();
                 thread::spawn(move || call(&end, 0))
             })
             .collect();
-        while rig.handlers.ended.load(Relaxed) < calls {
+        while fixture.handlers.ended.load(Relaxed) < calls {
             thread::sleep(ms(1));
         }
         // Wait until every caller has checked once more that its server is
         // alive.
         thread::sleep(ms(100));
-        rig.network.set_long_reordering(false);
-        rig.network.enable("end", false);
-        rig.network.delete_server("server");
-        rig.network.cleanup();
-        let early = rig.network.total_bytes();
+        fixture.network.set_long_reordering(false);
+        fixture.network.enable("end", false);
+        fixture.network.delete_server("server");
+        fixture.network.cleanup();
+        let early = fixture.network.total_bytes();
         assert!(early < PAYLOAD_BYTES * calls * 2, "replies are counted before their delivery");
 
         let result: Vec<_> =
             callers.into_iter().map(|c| c.join().expect("the caller returns")).collect();
         assert_eq!(count_answered(&result) as u64, calls);
-        rig.assert_counted(&result);
-        let held = result.iter().filter(|s| s.after >= ms(200)).count() as u64;
-        assert_share(held, calls, 2.0 / 3.0);
+        fixture.assert_rpc_stats(&result);
+        let held = result.iter().filter(|s| s.elapsed >= ms(200)).count() as u64;
+        assert_rate(held, calls, 2.0 / 3.0);
     });
 }
 
@@ -275,50 +280,56 @@ fn delayed_reply_survives_all_faults() {
 #[test]
 fn restarted_server_counts_from_zero() {
     tester::test("Test: fidelity, counters", |_| {
-        let rig = Fixture::new();
-        let first = rig.calls(1, 3);
-        assert_eq!(rig.network.count("server"), Some(3));
-        rig.network.delete_server("server");
-        assert_eq!(rig.network.count("server"), None);
-        assert_eq!(rig.network.count("missing"), None);
-        rig.network.add_server("server", rig.handlers.server());
-        assert_eq!(rig.network.count("server"), Some(0));
-        let second = rig.calls(1, 2);
-        assert_eq!(rig.network.count("server"), Some(2));
-        rig.assert_counted(&[first, second].concat());
+        let fixture = Fixture::new();
+        let first = fixture.call_concurrently(1, 3);
+        assert_eq!(fixture.network.count("server"), Some(3));
+        fixture.network.delete_server("server");
+        assert_eq!(fixture.network.count("server"), None);
+        assert_eq!(fixture.network.count("missing"), None);
+        fixture.network.add_server("server", fixture.handlers.server());
+        assert_eq!(fixture.network.count("server"), Some(0));
+        let second = fixture.call_concurrently(1, 2);
+        assert_eq!(fixture.network.count("server"), Some(2));
+        fixture.assert_rpc_stats(&[first, second].concat());
     });
 }
 
 #[test]
 fn latency_is_half_before_and_half_after_the_handler() {
     tester::test("Test: latency", |_| {
-        let rig = Fixture::new();
-        rig.network.set_latency(Latency::round_trip(ms(200), ms(300)));
-        let result = rig.call_with_fault(0, |_| ());
-        assert!(result.answered && result.after >= ms(200) && result.after <= ms(300) + slack());
+        let fixture = Fixture::new();
+        fixture.network.set_latency(Latency::round_trip(ms(200), ms(300)));
+        let result = fixture.call_with_fault(0, |_| ());
+        assert!(
+            result.answered && result.elapsed >= ms(200) && result.elapsed <= ms(300) + tolerance()
+        );
 
         // At 50 ms the request is still on its way. If the end is disabled at this time, the call
         // fails.
-        let result = rig.call_with_fault(0, |network| network.enable("end", false));
-        assert!(!result.answered && result.after >= ms(100) && result.after <= ms(150) + slack());
-        assert_eq!(rig.server_count(), 2);
+        let result = fixture.call_with_fault(0, |network| network.enable("end", false));
+        assert!(
+            !result.answered
+                && result.elapsed >= ms(100)
+                && result.elapsed <= ms(150) + tolerance()
+        );
+        assert_eq!(fixture.request_count(), 2);
 
         // A call without a route is never on the wire, so it has no latency.
-        let result = rig.calls(20, 1);
-        assert!(result.iter().all(|s| !s.answered && s.after <= ms(99) + slack()));
+        let result = fixture.call_concurrently(20, 1);
+        assert!(result.iter().all(|s| !s.answered && s.elapsed <= ms(99) + tolerance()));
     });
 }
 
 #[test]
 fn default_latency_depends_on_the_clock() {
     tester::test("Test: default latency", |_| {
-        let rig = Fixture::new();
-        rig.network.set_latency(Latency::default());
+        let fixture = Fixture::new();
+        fixture.network.set_latency(Latency::default());
         let shortest =
             if labrt::clock() == Clock::Virtual { Duration::from_micros(500) } else { ms(0) };
-        for result in rig.calls(1, 100) {
-            assert!(result.answered && result.after >= shortest);
-            assert!(result.after <= Duration::from_micros(1500) + slack(), "{result:?}");
+        for result in fixture.call_concurrently(1, 100) {
+            assert!(result.answered && result.elapsed >= shortest);
+            assert!(result.elapsed <= Duration::from_micros(1500) + tolerance(), "{result:?}");
         }
     });
 }

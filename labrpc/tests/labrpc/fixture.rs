@@ -16,7 +16,7 @@ pub(crate) const PAYLOAD_BYTES: u64 = 8;
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CallResult {
     pub(crate) answered: bool,
-    pub(crate) after: Duration,
+    pub(crate) elapsed: Duration,
 }
 
 /// A network without latency, and a server that sleeps on demand.
@@ -26,7 +26,6 @@ pub(crate) struct Fixture {
     pub(crate) handlers: Arc<HandlerCounts>,
 }
 
-/// The number of handlers that started, and the number of those that returned.
 #[derive(Default)]
 pub(crate) struct HandlerCounts {
     pub(crate) started: AtomicU64,
@@ -71,7 +70,7 @@ impl Fixture {
 
     /// Calls a fast handler from `callers` threads at the same time. Each
     /// thread makes `each` calls, one after another.
-    pub(crate) fn calls(&self, callers: usize, each: usize) -> Vec<CallResult> {
+    pub(crate) fn call_concurrently(&self, callers: usize, each: usize) -> Vec<CallResult> {
         let callers: Vec<_> = (0..callers)
             .map(|_| {
                 let end = self.end.clone();
@@ -101,13 +100,13 @@ impl Fixture {
 
     /// Asserts that the network has counted exactly these calls and their
     /// bytes.
-    pub(crate) fn assert_counted(&self, calls: &[CallResult]) {
+    pub(crate) fn assert_rpc_stats(&self, calls: &[CallResult]) {
         let (calls, answers) = (calls.len() as u64, count_answered(calls) as u64);
         assert_eq!(self.network.total_count(), calls);
         assert_eq!(self.network.total_bytes(), PAYLOAD_BYTES * (calls + answers));
     }
 
-    pub(crate) fn server_count(&self) -> u64 {
+    pub(crate) fn request_count(&self) -> u64 {
         self.network.count("server").expect("the network has the server")
     }
 }
@@ -122,7 +121,7 @@ pub(crate) fn call(end: &ClientEnd, sleep: u64) -> CallResult {
     let start = Instant::now();
     let reply: Option<u64> = end.call("Clock.Sleep", &sleep);
     assert!(reply.is_none_or(|r| r == sleep), "the reply belongs to another call");
-    CallResult { answered: reply.is_some(), after: start.elapsed() }
+    CallResult { answered: reply.is_some(), elapsed: start.elapsed() }
 }
 
 pub(crate) fn ms(count: u64) -> Duration {
@@ -132,7 +131,7 @@ pub(crate) fn ms(count: u64) -> Duration {
 /// Returns how late a call may return at most. In virtual time, calls are late
 /// because the operations of all threads cost time. In real time, they are late
 /// because a busy machine needs time to schedule hundreds of threads.
-pub(crate) fn slack() -> Duration {
+pub(crate) fn tolerance() -> Duration {
     match labrt::clock() {
         Clock::Virtual => ms(6),
         Clock::Real => ms(250),
@@ -140,7 +139,7 @@ pub(crate) fn slack() -> Duration {
 }
 
 /// Returns how late calls may return on average.
-pub(crate) fn mean_slack() -> Duration {
+pub(crate) fn mean_tolerance() -> Duration {
     match labrt::clock() {
         Clock::Virtual => ms(6),
         Clock::Real => ms(15),
@@ -148,7 +147,7 @@ pub(crate) fn mean_slack() -> Duration {
 }
 
 /// Returns the number of callers, and the calls per caller: 4000 in total under either clock.
-pub(crate) fn load_shape() -> (usize, usize) {
+pub(crate) fn callers_and_calls() -> (usize, usize) {
     match labrt::clock() {
         Clock::Virtual => (500, 8),
         Clock::Real => (200, 20),
@@ -159,9 +158,9 @@ pub(crate) fn count_answered(calls: &[CallResult]) -> usize {
     calls.iter().filter(|result| result.answered).count()
 }
 
-/// Asserts that a share is within five standard deviations of `wanted`.
+/// Asserts that the hit rate is within five standard deviations of `wanted`.
 #[track_caller]
-pub(crate) fn assert_share(hits: u64, total: u64, wanted: f64) {
+pub(crate) fn assert_rate(hits: u64, total: u64, wanted: f64) {
     let sigma = (wanted * (1.0 - wanted) / total as f64).sqrt();
     let share = hits as f64 / total as f64;
     assert!(
@@ -174,24 +173,24 @@ pub(crate) fn assert_share(hits: u64, total: u64, wanted: f64) {
 /// the mean is within five standard deviations.
 #[track_caller]
 pub(crate) fn assert_uniform(calls: &[CallResult], high: u64) {
-    let longest = calls.iter().map(|result| result.after).max().expect("there are calls");
-    assert!(longest <= ms(high) + slack(), "longest={longest:?} high={high}");
+    let longest = calls.iter().map(|result| result.elapsed).max().expect("there are calls");
+    assert!(longest <= ms(high) + tolerance(), "longest={longest:?} high={high}");
     let mean =
-        calls.iter().map(|result| result.after.as_secs_f64()).sum::<f64>() / calls.len() as f64;
+        calls.iter().map(|result| result.elapsed.as_secs_f64()).sum::<f64>() / calls.len() as f64;
     let (wanted, high) = (high as f64 / 2000.0, high as f64 / 1000.0);
-    let tolerance = MAX_SIGMAS * high / (12.0 * calls.len() as f64).sqrt();
-    assert!(mean >= wanted - tolerance, "mean={mean:.4} wanted={wanted:.4}±{tolerance:.4}");
-    let late = mean_slack().as_secs_f64();
-    assert!(mean <= wanted + tolerance + late, "mean={mean:.4} wanted={wanted:.4}±{tolerance:.4}");
+    let margin = MAX_SIGMAS * high / (12.0 * calls.len() as f64).sqrt();
+    assert!(mean >= wanted - margin, "mean={mean:.4} wanted={wanted:.4}±{margin:.4}");
+    let late = mean_tolerance().as_secs_f64();
+    assert!(mean <= wanted + margin + late, "mean={mean:.4} wanted={wanted:.4}±{margin:.4}");
 }
 
-/// Asserts that a call returned after `after` ms: not earlier, and not much
+/// Asserts that a call returned after `elapsed` ms: not earlier, and not much
 /// later.
 #[track_caller]
-pub(crate) fn assert_result(result: CallResult, answered: bool, after: u64) {
-    let in_time = result.after >= ms(after) && result.after <= ms(after) + slack();
+pub(crate) fn assert_result(result: CallResult, answered: bool, elapsed: u64) {
+    let in_time = result.elapsed >= ms(elapsed) && result.elapsed <= ms(elapsed) + tolerance();
     assert!(
         result.answered == answered && in_time,
-        "{result:?}, wanted {answered} after {after} ms"
+        "{result:?}, wanted {answered} after {elapsed} ms"
     );
 }

@@ -62,7 +62,6 @@ impl JunkServer {
         "y".repeat(args as usize)
     }
 
-    /// Returns the server's handlers as a service.
     pub(crate) fn service(self: Arc<Self>) -> Service {
         let [s1, s2, s3, s6, s7] = std::array::from_fn(|_| Arc::clone(&self));
         Service::new("JunkServer")
@@ -93,7 +92,7 @@ impl JunkNet {
 
     /// Creates the course's usual wiring: the enabled end `end1-99`, connected
     /// to `server99`.
-    pub(crate) fn standard() -> (Self, ClientEnd) {
+    pub(crate) fn with_client() -> (Self, ClientEnd) {
         let net = Self::new("server99");
         let end = net.end("end1-99", "server99");
         (net, end)

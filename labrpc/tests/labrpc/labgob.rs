@@ -110,7 +110,7 @@ fn assert_roundtrip_finds_a_skipped_field() {
 #[test]
 fn default() {
     tester::test("Test: a reply replaces an earlier one", |_| {
-        let (_net, end) = JunkNet::standard();
+        let (_net, end) = JunkNet::with_client();
         let mut reply: Option<i64> = end.call("JunkServer.Handler1", "99");
         assert_eq!(reply, Some(99));
         reply = end.call("JunkServer.Handler1", "0");

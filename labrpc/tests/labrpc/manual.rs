@@ -13,7 +13,7 @@ fn adder(summand: u64) -> Server {
 }
 
 /// Runs `test` on a call of `A.Add(1)` with a timeout of a second, whose caller has clock 7.
-fn with_call(test: fn(&Network, Receiver<Message>, JoinHandle<Option<u64>>)) {
+fn with_pending_call(test: fn(&Network, Receiver<Message>, JoinHandle<Option<u64>>)) {
     let run = labrt::run(&labrt::Config::default(), move || {
         let network = Network::new();
         let (inbox, messages) = unbounded();
@@ -35,7 +35,7 @@ fn with_call(test: fn(&Network, Receiver<Message>, JoinHandle<Option<u64>>)) {
 
 #[test]
 fn a_request_and_its_copy_reach_the_restarted_server() {
-    with_call(|network, messages, caller| {
+    with_pending_call(|network, messages, caller| {
         let request = messages.recv().unwrap();
         assert_eq!(request.caller(), Some(7));
         network.add_server("s", adder(20));
@@ -50,7 +50,7 @@ fn a_request_and_its_copy_reach_the_restarted_server() {
 
 #[test]
 fn a_lost_call_fails_only_when_the_callers_clock_runs() {
-    with_call(|_, messages, caller| {
+    with_pending_call(|_, messages, caller| {
         messages.recv().unwrap().lose();
         sleep(LONG_WAIT);
         assert!(!caller.is_finished());
@@ -61,7 +61,7 @@ fn a_lost_call_fails_only_when_the_callers_clock_runs() {
 
 #[test]
 fn a_timeout_counts_on_the_callers_clock() {
-    with_call(|_, _messages, caller| {
+    with_pending_call(|_, _messages, caller| {
         clocks::resume(7);
         assert_eq!(caller.join().unwrap(), None);
         assert_eq!(labrt::time::peek().as_millis(), 6000);

@@ -9,9 +9,9 @@ use tester::RunOptions;
 
 /// A type that cannot decode its own bytes.
 #[derive(Debug, Serialize)]
-struct Unreadable(u8);
+struct Undecodable(u8);
 
-impl<'de> Deserialize<'de> for Unreadable {
+impl<'de> Deserialize<'de> for Undecodable {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         u64::deserialize(deserializer).map(|_| Self(0))
     }
@@ -23,8 +23,8 @@ fn expect_failure(body: impl FnOnce(&Network, &ClientEnd) + Send + 'static) -> F
         let service = Service::new("Junk")
             .method("Length", |text: String| text.len() as u64)
             .method("Negate", |number: i64| -number)
-            .method("Read", |_: Unreadable| 0u64)
-            .method("Write", |_: u64| Unreadable(0))
+            .method("Read", |_: Undecodable| 0u64)
+            .method("Write", |_: u64| Undecodable(0))
             .method("Panic", |_: u64| -> u64 { panic!("a handler's panic") });
         let network = Network::new();
         let other = Service::new("Other").method("Nothing", |(): ()| ());
@@ -91,21 +91,18 @@ fn reply_of_another_type_panics() {
 #[test]
 fn undecodable_argument_panics() {
     let failure =
-        expect_failure(|_, end| assert_eq!(end.call("Junk.Read", &Unreadable(1)), Some(0u64)));
-    let unreadable = std::any::type_name::<Unreadable>();
-    assert_eq!(failure.message, format!("call of Junk.Read: 1 bytes are too few for {unreadable}"));
+        expect_failure(|_, end| assert_eq!(end.call("Junk.Read", &Undecodable(1)), Some(0u64)));
+    let type_name = std::any::type_name::<Undecodable>();
+    assert_eq!(failure.message, format!("call of Junk.Read: 1 bytes are too few for {type_name}"));
 }
 
 #[test]
 fn undecodable_reply_panics() {
     let failure = expect_failure(|_, end| {
-        assert!(end.call::<_, Unreadable>("Junk.Write", &1u64).is_none());
+        assert!(end.call::<_, Undecodable>("Junk.Write", &1u64).is_none());
     });
-    let unreadable = std::any::type_name::<Unreadable>();
-    assert_eq!(
-        failure.message,
-        format!("call of Junk.Write: 1 bytes are too few for {unreadable}")
-    );
+    let type_name = std::any::type_name::<Undecodable>();
+    assert_eq!(failure.message, format!("call of Junk.Write: 1 bytes are too few for {type_name}"));
 }
 
 /// The run fails with the handler's panic, and the caller of the handler does not
@@ -121,8 +118,8 @@ fn panic_of_a_handler_ends_its_caller() {
 
 #[test]
 fn wiring_an_unknown_end_panics() {
-    type Change = fn(&Network);
-    let changes: [(Change, &str); 5] = [
+    type TopologyChange = fn(&Network);
+    let changes: [(TopologyChange, &str); 5] = [
         (|n| drop(n.make_end("e")), "the network already has an end named e"),
         (|n| n.delete_end("x"), "the network has no end named x"),
         (|n| n.connect("x", "s"), "the network has no end named x"),

@@ -1,4 +1,4 @@
-//! Servers that stop accepting requests.
+//! Tests that a server rejects requests after reaching its `RequestLimit`.
 
 use labrpc::{Network, RequestLimit, Server, Service};
 use labrt::thread;
