@@ -16,7 +16,7 @@ use labrt::time::Duration;
 use socket2::Socket;
 
 /// Runs a job on a new thread, or fails if the OS cannot spawn one.
-pub(crate) type Spawn = fn(Box<dyn FnOnce() + Send>) -> io::Result<()>;
+pub(crate) type SpawnFn = fn(Box<dyn FnOnce() + Send>) -> io::Result<()>;
 
 /// The pause after the OS runs out of resources for a connection.
 const RETRY_DELAY: Duration = Duration::from_millis(10);
@@ -27,17 +27,15 @@ const MAX_SPAWN_ATTEMPTS: u32 = 20;
 #[derive(Debug)]
 pub struct Acceptor {
     max_pending: usize,
-    spawn: Spawn,
+    spawn: SpawnFn,
     state: Mutex<State>,
-    /// Notified when a connection is no longer pending.
-    removed: Condvar,
+    slot_freed: Condvar,
 }
 
 #[derive(Debug, Default)]
 struct State {
     closed: bool,
-    /// The number of connections accepted so far.
-    count: u64,
+    accepted_count: u64,
     /// The pending connections by number, the oldest first.
     pending: BTreeMap<u64, Arc<Socket>>,
 }
@@ -51,7 +49,6 @@ pub struct Pending {
     socket: Arc<Socket>,
 }
 
-/// Serves one connection.
 type ConnectionHandler = dyn Fn(&Pending) + Send + Sync;
 
 impl Acceptor {
@@ -60,9 +57,14 @@ impl Acceptor {
         Self::with_spawn(max_pending, |job| thread::try_go("connection", job))
     }
 
-    pub(crate) fn with_spawn(max_pending: usize, spawn: Spawn) -> Arc<Self> {
+    pub(crate) fn with_spawn(max_pending: usize, spawn: SpawnFn) -> Arc<Self> {
         assert!(max_pending > 0, "an acceptor needs room for one pending connection");
-        Arc::new(Acceptor { max_pending, spawn, state: Mutex::default(), removed: Condvar::new() })
+        Arc::new(Acceptor {
+            max_pending,
+            spawn,
+            state: Mutex::default(),
+            slot_freed: Condvar::new(),
+        })
     }
 
     /// Accepts connections until the acceptor is closed, and calls `serve` for
@@ -79,7 +81,7 @@ impl Acceptor {
                 return;
             }
             match accepted {
-                Ok((socket, _)) => self.start(socket, &serve),
+                Ok((socket, _)) => self.spawn_handler(socket, &serve),
                 // The client closed its connection before the acceptor could accept it. Continue
                 // immediately, because another client may already be waiting.
                 Err(error) if error.kind() == ErrorKind::ConnectionAborted => {}
@@ -93,13 +95,13 @@ impl Acceptor {
         let mut state = self.state.lock();
         state.closed = true;
         state.pending.values().for_each(|socket| shut_down(socket));
-        self.removed.notify_all();
+        self.slot_freed.notify_all();
     }
 
     /// Starts the thread of a connection, or closes the connection if the
     /// system cannot start a thread.
-    fn start(self: &Arc<Self>, socket: Socket, serve: &Arc<ConnectionHandler>) {
-        let Some(pending) = self.add(socket) else { return };
+    fn spawn_handler(self: &Arc<Self>, socket: Socket, serve: &Arc<ConnectionHandler>) {
+        let Some(pending) = self.add_pending(socket) else { return };
         for _ in 0..MAX_SPAWN_ATTEMPTS {
             let (serve, pending) = (Arc::clone(serve), Arc::clone(&pending));
             let number = pending.number;
@@ -112,20 +114,20 @@ impl Acceptor {
 
     /// Adds a pending connection. If there are too many pending connections,
     /// first closes the oldest. Returns `None` when the acceptor is closed.
-    fn add(self: &Arc<Self>, socket: Socket) -> Option<Arc<Pending>> {
+    fn add_pending(self: &Arc<Self>, socket: Socket) -> Option<Arc<Pending>> {
         let socket = Arc::new(socket);
         let mut state = self.state.lock();
         while state.pending.len() >= self.max_pending && !state.closed {
             state.pending.values().next().into_iter().for_each(|oldest| shut_down(oldest));
             // The shutdown wakes the thread of the oldest connection. That thread
             // removes the connection from `pending`.
-            self.removed.wait(&mut state);
+            self.slot_freed.wait(&mut state);
         }
         if state.closed {
             return None;
         }
-        state.count += 1;
-        let number = state.count;
+        state.accepted_count += 1;
+        let number = state.accepted_count;
         state.pending.insert(number, Arc::clone(&socket));
         Some(Arc::new(Pending { acceptor: Arc::clone(self), number, socket }))
     }
@@ -161,7 +163,7 @@ impl Pending {
 
     fn remove(&self) {
         self.acceptor.state.lock().pending.remove(&self.number);
-        self.acceptor.removed.notify_all();
+        self.acceptor.slot_freed.notify_all();
     }
 }
 

@@ -27,9 +27,9 @@ pub struct AddressError {
 }
 
 impl Address {
-    /// Returns the address `PREFIX_LEN-UID/name` in the system's temporary folder, so that the
+    /// Returns the address `PREFIX-UID/name` in the system's temporary folder, so that the
     /// programs of one user find each other without an argument. Creates the folder
-    /// `PREFIX_LEN-UID`, which only this user can access.
+    /// `PREFIX-UID`, which only this user can access.
     ///
     /// # Errors
     ///

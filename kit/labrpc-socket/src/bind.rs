@@ -44,7 +44,6 @@ impl std::error::Error for BindError {}
 
 #[derive(Debug)]
 pub(crate) struct BoundSocket {
-    /// The listening socket.
     pub(crate) socket: Socket,
     /// The address, with the port that the system chose for port 0.
     pub(crate) address: Address,

@@ -7,14 +7,14 @@ use labrt::time::{Duration, Instant};
 
 /// A number of running calls, and the total size of their requests.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Load {
+pub(crate) struct CallLoad {
     pub(crate) calls: usize,
     pub(crate) bytes: usize,
 }
 
-impl Load {
+impl CallLoad {
     /// Returns whether both numbers are within `limit`.
-    pub(crate) fn fits_in(self, limit: Load) -> bool {
+    pub(crate) fn fits_in(self, limit: CallLoad) -> bool {
         self.calls <= limit.calls && self.bytes <= limit.bytes
     }
 }
@@ -24,8 +24,8 @@ impl Load {
 /// larger than the limit.
 #[derive(Debug)]
 pub(crate) struct CallSemaphore {
-    limit: Load,
-    load: Mutex<Load>,
+    limit: CallLoad,
+    load: Mutex<CallLoad>,
     /// Notified when a call has ended.
     released: Condvar,
 }
@@ -38,12 +38,11 @@ pub(crate) struct Permit {
 }
 
 impl CallSemaphore {
-    pub(crate) fn new(limit: Load) -> Arc<Self> {
+    pub(crate) fn new(limit: CallLoad) -> Arc<Self> {
         Arc::new(CallSemaphore { limit, load: Mutex::default(), released: Condvar::new() })
     }
 
-    /// Waits until a call with a request of `bytes` bytes may run, for at most
-    /// `timeout`.
+    /// Waits up to `timeout` for a permit for a request of this size.
     pub(crate) fn acquire(self: &Arc<Self>, bytes: usize, timeout: Duration) -> Option<Permit> {
         let deadline = Instant::now() + timeout;
         let mut load = self.load.lock();
@@ -52,30 +51,30 @@ impl CallSemaphore {
                 return None;
             }
         }
-        Some(self.add(&mut load, bytes))
+        Some(self.issue_permit(&mut load, bytes))
     }
 
     /// Admits a call with a request of `bytes` bytes, even above the limit.
-    pub(crate) fn admit(self: &Arc<Self>, bytes: usize) -> Permit {
-        self.add(&mut self.load.lock(), bytes)
+    pub(crate) fn force_acquire(self: &Arc<Self>, bytes: usize) -> Permit {
+        self.issue_permit(&mut self.load.lock(), bytes)
     }
 
-    fn add(self: &Arc<Self>, load: &mut Load, bytes: usize) -> Permit {
+    fn issue_permit(self: &Arc<Self>, load: &mut CallLoad, bytes: usize) -> Permit {
         load.calls += 1;
         load.bytes += bytes;
         Permit { semaphore: Arc::clone(self), bytes }
     }
 
-    pub(crate) fn load(&self) -> Load {
+    pub(crate) fn load(&self) -> CallLoad {
         *self.load.lock()
     }
 
-    fn has_room(&self, load: Load, bytes: usize) -> bool {
+    fn has_room(&self, load: CallLoad, bytes: usize) -> bool {
         let fits = load.bytes.saturating_add(bytes) <= self.limit.bytes;
         load.calls == 0 || load.calls < self.limit.calls && fits
     }
 
-    /// Waits until no call runs, for at most `timeout`.
+    /// Waits up to `timeout` for all running calls to finish.
     pub(crate) fn wait_idle(&self, timeout: Duration) {
         let deadline = Instant::now() + timeout;
         let mut load = self.load.lock();
@@ -98,7 +97,7 @@ mod tests {
 
     #[test]
     fn calls_and_bytes_are_bounded_and_one_call_always_fits() {
-        let semaphore = CallSemaphore::new(Load { calls: 2, bytes: 10 });
+        let semaphore = CallSemaphore::new(CallLoad { calls: 2, bytes: 10 });
         let acquire = |bytes| semaphore.acquire(bytes, Duration::ZERO);
         let large = acquire(1000).expect("no other call runs");
         assert!(acquire(1).is_none(), "no bytes are left");
@@ -109,6 +108,6 @@ mod tests {
         assert!(acquire(0).is_none(), "too many calls");
         drop((small, other));
         semaphore.wait_idle(Duration::ZERO);
-        assert_eq!(*semaphore.load.lock(), Load::default());
+        assert_eq!(*semaphore.load.lock(), CallLoad::default());
     }
 }

@@ -86,8 +86,7 @@ pub fn dial(address: &Address, options: Options) -> Result<ClientEnd, DialError>
 struct SocketEnd {
     address: Address,
     options: Options,
-    /// The newest connection. If a call finds that this connection is broken,
-    /// the call makes a new connection. Other calls wait meanwhile.
+    /// A call that finds the connection broken reconnects, while other calls wait for the lock.
     conn: Mutex<Arc<Connection>>,
 }
 
@@ -138,8 +137,8 @@ struct InFlightCalls {
     /// Whether the connection is broken. If it is, no more answers will arrive.
     broken: bool,
     last_id: u64,
-    /// The channel to each waiting call, by the number of the call.
-    waiting: BTreeMap<u64, OneshotSender<Answer>>,
+    /// Keyed by call ID.
+    reply_senders: BTreeMap<u64, OneshotSender<Answer>>,
 }
 
 impl Connection {
@@ -181,12 +180,12 @@ impl Connection {
         // If the connection is broken, ignore the error here: the thread that
         // runs `receive_loop` ends all calls, including this one.
         if let Err(SendError::TooLong { length, limit }) = self.sender.send(&frame) {
-            self.calls.lock().waiting.remove(&call);
+            self.calls.lock().reply_senders.remove(&call);
             return Err(CallError::TooLong { bytes: length, limit });
         }
         let received = answer.recv_timeout(limit.map_or(FOREVER, |limit| limit.min(FOREVER)));
         if received == Err(RecvTimeoutError::Timeout) {
-            self.calls.lock().waiting.remove(&call);
+            self.calls.lock().reply_senders.remove(&call);
         }
         Ok(received.ok())
     }
@@ -200,7 +199,7 @@ impl Connection {
         }
         calls.last_id += 1;
         let call = calls.last_id;
-        calls.waiting.insert(call, answer);
+        calls.reply_senders.insert(call, answer);
         Some(call)
     }
 
@@ -219,7 +218,7 @@ impl Connection {
         self.sender.close();
         let mut calls = self.calls.lock();
         calls.broken = true;
-        calls.waiting.clear();
+        calls.reply_senders.clear();
     }
 
     /// Delivers an answer to the call that waits for it.
@@ -230,8 +229,8 @@ impl Connection {
         match received? {
             Some(Frame::Answer { call, answer }) => {
                 // A call that has timed out is no longer waiting.
-                if let Some(waiting) = self.calls.lock().waiting.remove(&call) {
-                    waiting.send_after(Duration::ZERO, answer);
+                if let Some(sender) = self.calls.lock().reply_senders.remove(&call) {
+                    sender.send_after(Duration::ZERO, answer);
                 }
                 Ok(())
             }

@@ -23,18 +23,18 @@ use crate::peer::Peer;
 pub(crate) fn serve_connection(connections: &Arc<Connections>, pending: &Pending) {
     let options = &connections.options;
     let mut slot = None;
-    let greeted = handshake::run_server(pending.socket(), options, || {
+    let result = handshake::run_server(pending.socket(), options, || {
         slot = connections.reserve_slot();
         slot.is_some()
     });
     // If the handshake fails, close the connection without a reply.
-    let Ok(()) = greeted else { return };
+    let Ok(()) = result else { return };
     let Ok((sender, mut receiver)) = frame_io::split(pending.admit(), options) else { return };
     let peer = Arc::new(Peer::new(pending.number(), sender));
     let server = Arc::new(connections.accept(&peer));
     let connection = Connection {
         connections,
-        semaphore: CallSemaphore::new(connections.limits.per_connection),
+        semaphore: CallSemaphore::new(connections.limits.max_connection_load),
         peer: Arc::clone(&peer),
         server,
     };
@@ -69,8 +69,9 @@ impl Connection<'_> {
                         return ConnectionError::Closed;
                     };
                     let (peer, server) = (Arc::clone(&self.peer), Arc::clone(&self.server));
-                    let reply = Reply { peer, call, answer: Answer::NoReply, _permits: permits };
-                    self.start(Call { server, method, argument, reply });
+                    let reply =
+                        ReplyGuard { peer, call, answer: Answer::NoReply, _permits: permits };
+                    self.spawn_handler(Call { server, method, argument, reply });
                 }
                 Ok(Some(Frame::Answer { .. } | Frame::Pong)) => return ConnectionError::Malformed,
                 Err(error) => return error,
@@ -93,15 +94,15 @@ impl Connection<'_> {
             }
         };
         let own = acquire(&self.semaphore)?;
-        let is_reserved = self.semaphore.load().fits_in(self.connections.limits.reserved);
+        let is_reserved = self.semaphore.load().fits_in(self.connections.limits.guaranteed_load);
         let all = &self.connections.semaphore;
-        Some([own, if is_reserved { all.admit(bytes) } else { acquire(all)? }])
+        Some([own, if is_reserved { all.force_acquire(bytes) } else { acquire(all)? }])
     }
 
     /// Runs a call on its own thread. While the system cannot start a thread,
     /// closes pending connections and tries again. If no thread starts for some
     /// time, the call ends without a reply.
-    fn start(&self, call: Call) {
+    fn spawn_handler(&self, call: Call) {
         let timeout = self.connections.options.ping_period();
         let started = Instant::now();
         let call = Arc::new(Mutex::new(Some(call)));
@@ -124,7 +125,7 @@ struct Call {
     server: Arc<Server>,
     method: String,
     argument: Vec<u8>,
-    reply: Reply,
+    reply: ReplyGuard,
 }
 
 impl Call {
@@ -140,7 +141,7 @@ impl Call {
 
 /// The answer to a call. Dropping this value sends the answer, so that the
 /// caller gets an answer even if the handler panics.
-struct Reply {
+struct ReplyGuard {
     peer: Arc<Peer>,
     call: u64,
     answer: Answer,
@@ -148,7 +149,7 @@ struct Reply {
     _permits: [Permit; 2],
 }
 
-impl Drop for Reply {
+impl Drop for ReplyGuard {
     fn drop(&mut self) {
         let answer = std::mem::replace(&mut self.answer, Answer::NoReply);
         let send = |answer| self.peer.send(&Frame::Answer { call: self.call, answer });

@@ -1,4 +1,4 @@
-//! The connections of a service, and the state that they share.
+//! Tracks a socket server's open connections, and enforces its connection limit.
 
 use std::fmt;
 use std::sync::Arc;
@@ -35,7 +35,7 @@ struct OpenConnections {
     closed: bool,
     /// The number of reserved slots: one per connection in `peers`, and one per
     /// client that has proved that it knows the token but is not in `peers` yet.
-    reserved: usize,
+    reserved_slots: usize,
     peers: Vec<Arc<Peer>>,
 }
 
@@ -43,11 +43,10 @@ struct OpenConnections {
 pub(crate) struct ConnectionSlot(Arc<Connections>);
 
 impl Connections {
-    /// Returns a service without connections.
     pub(crate) fn new(options: Options, limits: Limits, make_server: Box<MakeServer>) -> Self {
         Connections {
-            acceptor: Acceptor::with_spawn(limits.pending, limits.spawn),
-            semaphore: CallSemaphore::new(limits.in_all),
+            acceptor: Acceptor::with_spawn(limits.max_pending, limits.spawn),
+            semaphore: CallSemaphore::new(limits.max_total_load),
             options,
             limits,
             make_server,
@@ -59,8 +58,8 @@ impl Connections {
     /// Returns `None` if the service has reached its connection limit.
     pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<ConnectionSlot> {
         let mut open = self.open.lock();
-        let free = open.reserved < self.limits.connections;
-        open.reserved += usize::from(free);
+        let free = open.reserved_slots < self.limits.max_connections;
+        open.reserved_slots += usize::from(free);
         free.then(|| ConnectionSlot(Arc::clone(self)))
     }
 
@@ -78,12 +77,11 @@ impl Connections {
         server
     }
 
-    /// Removes a connection that has ended.
     pub(crate) fn remove(&self, peer: &Arc<Peer>) {
         self.open.lock().peers.retain(|open| !Arc::ptr_eq(open, peer));
     }
 
-    /// Waits until no call runs, for at most `grace`.
+    /// Waits up to `grace` for all running calls to finish.
     pub(crate) fn wait_for_calls(&self, grace: Duration) {
         self.semaphore.wait_idle(grace);
     }
@@ -99,7 +97,7 @@ impl Connections {
 
 impl Drop for ConnectionSlot {
     fn drop(&mut self) {
-        self.0.open.lock().reserved -= 1;
+        self.0.open.lock().reserved_slots -= 1;
     }
 }
 

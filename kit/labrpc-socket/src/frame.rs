@@ -5,7 +5,7 @@
 //! request  = kind 1, body = length:u16  method  argument
 //! reply    = kind 2, body = the reply
 //! no reply = kind 3, the handler ended without a reply
-//! mistake  = kind 4, body = text of an error caused by the caller's program
+//! error    = kind 4, body = the message of a programming error in the caller
 //! ping, pong = kinds 5 and 6, call 0
 //! ```
 //!
@@ -29,16 +29,13 @@ pub(crate) enum Frame {
         /// The encoded argument.
         argument: Vec<u8>,
     },
-    /// The answer to a call.
     Answer {
-        /// The number of the call.
         call: u64,
-        /// How the call ended.
         answer: Answer,
     },
     /// Asks the server for a pong.
     Ping,
-    /// Shows the client that the server still runs.
+    /// Tells the client that the server is alive.
     Pong,
 }
 

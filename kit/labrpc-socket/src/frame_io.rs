@@ -21,8 +21,7 @@ const READ_SIZE: usize = 1 << 16;
 #[derive(Debug)]
 pub(crate) struct FrameSender {
     socket: Arc<Socket>,
-    /// A thread holds this lock while it sends one frame.
-    sending: Mutex<()>,
+    write_lock: Mutex<()>,
     max_frame: usize,
 }
 
@@ -46,7 +45,7 @@ impl FrameSender {
             return Err(SendError::TooLong { length, limit });
         }
         let bytes = frame.encode();
-        let _sending = self.sending.lock();
+        let _guard = self.write_lock.lock();
         let sent = (&*self.socket).write_all(&bytes);
         if sent.is_err() {
             // A part of the frame may already be sent. The other side would
@@ -69,14 +68,11 @@ impl FrameSender {
 #[derive(Debug)]
 pub(crate) struct FrameReceiver {
     socket: Arc<Socket>,
-    /// The buffer of one read.
-    chunk: Box<[u8]>,
-    /// Bytes that were read but not yet decoded.
-    buffer: Vec<u8>,
-    /// When the last bytes arrived.
+    read_buffer: Box<[u8]>,
+    undecoded: Vec<u8>,
     last_received: Instant,
     max_frame: usize,
-    silence: Duration,
+    max_idle: Duration,
 }
 
 /// Splits a connection after its handshake into its two halves.
@@ -88,16 +84,16 @@ pub(crate) fn split(
     ignore_if_closed(socket.set_write_timeout(Some(options.silence)))?;
     let sender = FrameSender {
         socket: Arc::clone(&socket),
-        sending: Mutex::new(()),
+        write_lock: Mutex::new(()),
         max_frame: options.max_frame,
     };
     let receiver = FrameReceiver {
         socket,
-        chunk: vec![0; READ_SIZE].into(),
-        buffer: Vec::new(),
+        read_buffer: vec![0; READ_SIZE].into(),
+        undecoded: Vec::new(),
         last_received: Instant::now(),
         max_frame: options.max_frame,
-        silence: options.silence,
+        max_idle: options.silence,
     };
     Ok((sender, receiver))
 }
@@ -118,36 +114,36 @@ impl FrameReceiver {
 
     /// Removes a complete frame from the buffer, if there is one.
     fn take_frame(&mut self) -> Result<Option<Frame>, ConnectionError> {
-        let Some(length) = self.buffer.first_chunk() else { return Ok(None) };
+        let Some(length) = self.undecoded.first_chunk() else { return Ok(None) };
         let length = u32::from_le_bytes(*length) as usize;
         if length > self.max_frame {
             return Err(ConnectionError::TooLong { length, limit: self.max_frame });
         }
         let end = PREFIX_LEN + length;
-        let Some(bytes) = self.buffer.get(PREFIX_LEN..end) else { return Ok(None) };
+        let Some(bytes) = self.undecoded.get(PREFIX_LEN..end) else { return Ok(None) };
         let frame = Frame::decode(bytes).ok_or(ConnectionError::Malformed)?;
-        self.buffer.drain(..end);
+        self.undecoded.drain(..end);
         // Free the memory of a large frame.
-        self.buffer.shrink_to(READ_SIZE.max(self.buffer.len()));
+        self.undecoded.shrink_to(READ_SIZE.max(self.undecoded.len()));
         Ok(Some(frame))
     }
 
     /// Reads the available bytes. Returns false if no bytes arrived within a
     /// ping period.
     fn read(&mut self) -> Result<bool, ConnectionError> {
-        match (&*self.socket).read(&mut self.chunk) {
-            Ok(0) if self.buffer.is_empty() => Err(ConnectionError::Closed),
+        match (&*self.socket).read(&mut self.read_buffer) {
+            Ok(0) if self.undecoded.is_empty() => Err(ConnectionError::Closed),
             Ok(0) => Err(ConnectionError::Truncated),
             Ok(length) => {
-                self.buffer.extend_from_slice(&self.chunk[..length]);
+                self.undecoded.extend_from_slice(&self.read_buffer[..length]);
                 self.last_received = Instant::now();
                 Ok(true)
             }
             Err(error) if error.kind() == ErrorKind::Interrupted => Ok(true),
-            Err(error) if is_timeout(&error) && self.last_received.elapsed() < self.silence => {
+            Err(error) if is_timeout(&error) && self.last_received.elapsed() < self.max_idle => {
                 Ok(false)
             }
-            Err(error) if is_timeout(&error) => Err(ConnectionError::TimedOut(self.silence)),
+            Err(error) if is_timeout(&error) => Err(ConnectionError::TimedOut(self.max_idle)),
             Err(error) if error.kind() == ErrorKind::ConnectionReset => {
                 Err(ConnectionError::Closed)
             }
@@ -156,8 +152,7 @@ impl FrameReceiver {
     }
 }
 
-/// Returns whether an error is a timeout. Systems use different error kinds for
-/// timeouts.
+/// Operating systems report timeouts with different error kinds.
 fn is_timeout(error: &io::Error) -> bool {
     matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut)
 }

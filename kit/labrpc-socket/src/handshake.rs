@@ -34,28 +34,22 @@ type Nonce = [u8; 32];
 
 /// The role that a sender claims in its proof of the token.
 #[derive(Clone, Copy)]
-enum Claim {
-    /// The sender is a client.
+enum ProofRole {
     Client,
     /// The sender is a server, and accepts the client.
     Server,
     /// The sender is a server that has reached its connection limit.
-    Full,
+    ServerFull,
 }
 
 #[derive(Debug)]
 pub(crate) enum HandshakeError {
     /// The other side uses a different protocol or version.
     WrongProtocol,
-    /// The other side has a different token.
     WrongToken,
-    /// The server has reached its connection limit.
-    Full,
-    /// The other side closed the connection during the handshake.
+    ServerFull,
     Closed,
-    /// The other side did not finish the handshake in time.
     TimedOut,
-    /// The system reported an error.
     Io(io::Error),
 }
 
@@ -78,7 +72,7 @@ impl fmt::Display for HandshakeError {
                 f.write_str("it speaks another protocol, or another version")
             }
             HandshakeError::WrongToken => f.write_str("it has another token"),
-            HandshakeError::Full => f.write_str("it has reached its connection limit"),
+            HandshakeError::ServerFull => f.write_str("it has reached its connection limit"),
             HandshakeError::Closed => f.write_str("it closes the connection instead of greeting"),
             HandshakeError::TimedOut => f.write_str("it does not greet in time"),
             HandshakeError::Io(error) => error.fmt(f),
@@ -91,7 +85,7 @@ pub(crate) fn run_client(socket: &Socket, options: &Options) -> Result<(), Hands
     let mut stream = Timed::new(socket, options.greeting_limit);
     let mine = send_hello(&mut stream)?;
     let nonces = [mine, receive_hello(&mut stream)?];
-    stream.write_all(&proof_mac(options, Claim::Client, nonces).finalize().into_bytes())?;
+    stream.write_all(&proof_mac(options, ProofRole::Client, nonces).finalize().into_bytes())?;
     let mut proof = [0; 32];
     // If the server rejects the proof, it closes the connection. So a closed
     // connection means a wrong token.
@@ -99,10 +93,10 @@ pub(crate) fn run_client(socket: &Socket, options: &Options) -> Result<(), Hands
         HandshakeError::Closed => HandshakeError::WrongToken,
         other => other,
     })?;
-    if verify_proof(options, Claim::Full, nonces, &proof).is_ok() {
-        return Err(HandshakeError::Full);
+    if verify_proof(options, ProofRole::ServerFull, nonces, &proof).is_ok() {
+        return Err(HandshakeError::ServerFull);
     }
-    verify_proof(options, Claim::Server, nonces, &proof)
+    verify_proof(options, ProofRole::Server, nonces, &proof)
 }
 
 /// Performs the server's part. If the client knows the token, `has_room` decides on admitting it.
@@ -116,10 +110,10 @@ pub(crate) fn run_server(
     let nonces = [receive_hello(&mut stream)?, mine];
     let mut proof = [0; 32];
     stream.read_exact(&mut proof)?;
-    verify_proof(options, Claim::Client, nonces, &proof)?;
-    let claim = if has_room() { Claim::Server } else { Claim::Full };
-    stream.write_all(&proof_mac(options, claim, nonces).finalize().into_bytes())?;
-    if matches!(claim, Claim::Full) { Err(HandshakeError::Full) } else { Ok(()) }
+    verify_proof(options, ProofRole::Client, nonces, &proof)?;
+    let role = if has_room() { ProofRole::Server } else { ProofRole::ServerFull };
+    stream.write_all(&proof_mac(options, role, nonces).finalize().into_bytes())?;
+    if matches!(role, ProofRole::ServerFull) { Err(HandshakeError::ServerFull) } else { Ok(()) }
 }
 
 /// Sends the magic bytes and a nonce. Both sides do this first, without waiting
@@ -142,17 +136,17 @@ fn receive_hello(stream: &mut Timed<'_>) -> Result<Nonce, HandshakeError> {
     Ok(nonce)
 }
 
-fn proof_mac(options: &Options, claim: Claim, nonces: [Nonce; 2]) -> Hmac<Sha256> {
+fn proof_mac(options: &Options, role: ProofRole, nonces: [Nonce; 2]) -> Hmac<Sha256> {
     let key = match &options.token {
         None => Sha256::digest([0]),
         Some(token) => Sha256::digest([&[1], token.as_bytes()].concat()),
     };
     let mac = Hmac::<Sha256>::new_from_slice(&key);
     let mut mac = mac.expect("HMAC accepts a key of any length");
-    mac.update(match claim {
-        Claim::Client => b"client",
-        Claim::Server => b"server",
-        Claim::Full => b"full",
+    mac.update(match role {
+        ProofRole::Client => b"client",
+        ProofRole::Server => b"server",
+        ProofRole::ServerFull => b"full",
     });
     mac.update(nonces.as_flattened());
     mac
@@ -160,11 +154,11 @@ fn proof_mac(options: &Options, claim: Claim, nonces: [Nonce; 2]) -> Hmac<Sha256
 
 fn verify_proof(
     options: &Options,
-    claim: Claim,
+    role: ProofRole,
     nonces: [Nonce; 2],
     proof: &[u8; 32],
 ) -> Result<(), HandshakeError> {
     // `verify_slice` compares in constant time, so the time does not reveal how
     // much of a wrong proof is right.
-    proof_mac(options, claim, nonces).verify_slice(proof).map_err(|_| HandshakeError::WrongToken)
+    proof_mac(options, role, nonces).verify_slice(proof).map_err(|_| HandshakeError::WrongToken)
 }

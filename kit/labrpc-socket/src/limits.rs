@@ -2,37 +2,33 @@
 
 use labrt::thread;
 
-use crate::acceptor::Spawn;
-use crate::call_semaphore::Load;
+use crate::acceptor::SpawnFn;
+use crate::call_semaphore::CallLoad;
 use crate::options::Options;
 
 /// The limits of a service. The crate's documentation lists them.
 #[derive(Clone, Debug)]
 pub(crate) struct Limits {
     /// The maximum number of connections that have not completed the handshake.
-    pub(crate) pending: usize,
-    /// The maximum number of connections that have completed it.
-    pub(crate) connections: usize,
-    /// The maximum load of the running calls of one connection.
-    pub(crate) per_connection: Load,
-    /// The load that each connection may always have, even if all connections
-    /// together have reached their limit. So a connection with few running
-    /// calls never waits for other connections.
-    pub(crate) reserved: Load,
-    /// The maximum load of the running calls of all connections together.
-    pub(crate) in_all: Load,
+    pub(crate) max_pending: usize,
+    /// The maximum number of established connections.
+    pub(crate) max_connections: usize,
+    pub(crate) max_connection_load: CallLoad,
+    /// Each connection gets this much even above `max_total_load`, so others cannot starve it.
+    pub(crate) guaranteed_load: CallLoad,
+    pub(crate) max_total_load: CallLoad,
     /// Starts the threads of connections and calls.
-    pub(crate) spawn: Spawn,
+    pub(crate) spawn: SpawnFn,
 }
 
 impl Limits {
     pub(crate) fn new(options: &Options) -> Self {
         Limits {
-            pending: 128,
-            connections: 1024,
-            per_connection: Load { calls: 32, bytes: options.max_frame },
-            reserved: Load { calls: 2, bytes: 1 << 16 },
-            in_all: Load { calls: 4096, bytes: options.max_frame.saturating_mul(16) },
+            max_pending: 128,
+            max_connections: 1024,
+            max_connection_load: CallLoad { calls: 32, bytes: options.max_frame },
+            guaranteed_load: CallLoad { calls: 2, bytes: 1 << 16 },
+            max_total_load: CallLoad { calls: 4096, bytes: options.max_frame.saturating_mul(16) },
             spawn: |job| thread::try_go("socket", job),
         }
     }

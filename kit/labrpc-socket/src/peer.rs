@@ -14,13 +14,13 @@ type CloseCallback = Box<dyn FnOnce(&ConnectionError) + Send>;
 pub struct Peer {
     number: u64,
     sender: FrameSender,
-    callbacks: Mutex<Vec<CloseCallback>>,
+    close_callbacks: Mutex<Vec<CloseCallback>>,
 }
 
 impl Peer {
     /// Creates a peer whose replies go through `sender`.
     pub(crate) fn new(number: u64, sender: FrameSender) -> Self {
-        Peer { number, sender, callbacks: Mutex::default() }
+        Peer { number, sender, close_callbacks: Mutex::default() }
     }
 
     /// Returns the client's number. Numbers increase in the order in which clients
@@ -32,7 +32,7 @@ impl Peer {
     /// Registers a function. As soon as the connection ends for any reason, the
     /// function is called once. Handlers may still be running at that time.
     pub fn at_close(&self, callback: impl FnOnce(&ConnectionError) + Send + 'static) {
-        self.callbacks.lock().push(Box::new(callback));
+        self.close_callbacks.lock().push(Box::new(callback));
     }
 
     pub(crate) fn send(&self, frame: &Frame) -> Result<(), SendError> {
@@ -41,7 +41,7 @@ impl Peer {
 
     /// Calls the functions that [`at_close`](Self::at_close) registered.
     pub(crate) fn run_close_callbacks(&self, error: &ConnectionError) {
-        for callback in std::mem::take(&mut *self.callbacks.lock()) {
+        for callback in std::mem::take(&mut *self.close_callbacks.lock()) {
             callback(error);
         }
     }

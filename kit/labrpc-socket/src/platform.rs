@@ -24,7 +24,7 @@ mod unix {
     const MAX_PATH_LEN: usize =
         size_of::<libc::sockaddr_un>() - std::mem::offset_of!(libc::sockaddr_un, sun_path) - 1;
 
-    /// Returns a path in the system's form, or an error if it is too long.
+    /// Converts a path to a socket address. Fails if it is too long.
     pub(crate) fn socket_address(path: &Path) -> io::Result<SockAddr> {
         match path.as_os_str().len() {
             0..=MAX_PATH_LEN => SockAddr::unix(path),

@@ -18,8 +18,7 @@ use crate::options::Options;
 use crate::peer::Peer;
 use crate::platform::SocketFile;
 
-/// When a service closes, it connects to itself to wake the thread that accepts
-/// connections. This is the time limit for connecting.
+/// The timeout with which a closing server connects to itself, to wake its accept loop.
 const WAKE_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A bound address that is not yet served.

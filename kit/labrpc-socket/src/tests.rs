@@ -27,8 +27,8 @@ mod load;
 /// Long enough for a busy machine. Only a failing test reaches it.
 const TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Options with limits so short that a test can wait until they pass.
-fn short_limits() -> Options {
+/// A small frame limit, and an idle timeout that is short enough to wait for.
+fn tight_options() -> Options {
     Options { max_frame: 1000, silence: Duration::from_millis(200), ..Options::default() }
 }
 
@@ -43,11 +43,10 @@ fn serve(options: Options) -> (Serving, Receiver<String>) {
 }
 
 fn serve_at(address: &Address, options: Options) -> (Serving, Receiver<String>) {
-    serve_with(address, options, |_| {})
+    serve_with_limits(address, options, |_| {})
 }
 
-/// Serves with other limits. `limits` changes the default limits.
-fn serve_with(
+fn serve_with_limits(
     address: &Address,
     options: Options,
     limits: impl FnOnce(&mut Limits),
@@ -121,7 +120,7 @@ fn calls_of_a_crashed_server_fail_immediately_and_later_calls_reach_its_successo
 }
 
 #[test]
-fn a_call_times_out_and_the_connection_stays() {
+fn a_call_timeout_leaves_the_connection_open() {
     let (serving, closes) = serve(Options::default());
     // The other calls must return within this limit, also on a busy machine.
     let options = Options { call_limit: Some(Duration::from_millis(500)), ..Options::default() };
@@ -165,8 +164,8 @@ fn invalid_calls_panic_in_the_caller_and_a_panicking_handler_returns_none() {
 
 #[test]
 fn a_message_over_the_limit_fails_only_its_call() {
-    let (serving, closes) = serve(short_limits());
-    let end = dial(serving.address(), short_limits()).expect("the server is running");
+    let (serving, closes) = serve(tight_options());
+    let end = dial(serving.address(), tight_options()).expect("the server is running");
     let long = end.clone();
     let text = panic_message(move || _ = echo(&long, &"x".repeat(2000)));
     assert!(text.contains("a request of 2028 bytes is longer than the limit of 1000"), "{text}");
@@ -180,10 +179,10 @@ fn a_message_over_the_limit_fails_only_its_call() {
 
 #[test]
 fn a_malformed_frame_ends_only_its_connection() {
-    let (serving, closes) = serve(short_limits());
-    let good = dial(serving.address(), short_limits()).expect("the server is running");
+    let (serving, closes) = serve(tight_options());
+    let good = dial(serving.address(), tight_options()).expect("the server is running");
     let ending = |bytes: &[u8]| {
-        let mut socket = handshaken_socket(serving.address(), &short_limits());
+        let mut socket = handshaken_socket(serving.address(), &tight_options());
         socket.write_all(bytes).expect("the connection is open");
         let ending = closes.recv_timeout(TIMEOUT).expect("the connection ends");
         // The server also closes its side of the connection.
@@ -200,13 +199,13 @@ fn a_malformed_frame_ends_only_its_connection() {
 
 #[test]
 fn a_close_in_a_frame_differs_from_a_close_between_frames() {
-    let (serving, closes) = serve(short_limits());
+    let (serving, closes) = serve(tight_options());
     let frame = Frame::Ping.encode();
     for (sent, ending) in [
         (0, "the other side closed the connection"),
         (7, "the connection ended in the middle of a frame"),
     ] {
-        let mut socket = handshaken_socket(serving.address(), &short_limits());
+        let mut socket = handshaken_socket(serving.address(), &tight_options());
         socket.write_all(&frame[..sent]).expect("the connection is open");
         socket.shutdown(Shutdown::Write).expect("the socket is open");
         assert_eq!(closes.recv_timeout(TIMEOUT).as_deref(), Ok(ending));
@@ -215,12 +214,12 @@ fn a_close_in_a_frame_differs_from_a_close_between_frames() {
 
 #[test]
 fn random_bytes_do_not_stop_the_service() {
-    let (serving, closes) = serve(short_limits());
+    let (serving, closes) = serve(tight_options());
     let mut rng = labrt::Generator::from_seed(11);
     for round in 0..200 {
         let greeted = round % 2 == 0;
         let mut socket = if greeted {
-            handshaken_socket(serving.address(), &short_limits())
+            handshaken_socket(serving.address(), &tight_options())
         } else {
             connect(serving.address(), TIMEOUT).expect("a server listens")
         };
@@ -232,26 +231,26 @@ fn random_bytes_do_not_stop_the_service() {
             closes.recv_timeout(TIMEOUT).expect("the connection ends");
         }
     }
-    let end = dial(serving.address(), short_limits()).expect("the server is still running");
+    let end = dial(serving.address(), tight_options()).expect("the server is still running");
     assert_eq!(echo(&end, "a"), Some("a".into()));
 }
 
 #[test]
-fn an_idle_connection_stays_and_a_silent_server_times_out() {
-    let (serving, closes) = serve(short_limits());
-    let end = dial(serving.address(), short_limits()).expect("the server is running");
-    thread::sleep(short_limits().silence * 3);
+fn an_idle_connection_stays_open_and_a_silent_server_times_out() {
+    let (serving, closes) = serve(tight_options());
+    let end = dial(serving.address(), tight_options()).expect("the server is running");
+    thread::sleep(tight_options().silence * 3);
     assert_eq!(echo(&end, "a"), Some("a".into()));
     assert!(closes.is_empty(), "the idle connection has ended");
 
-    let bound = bind::bind(&any_port(), &short_limits()).expect("the system has a free port");
+    let bound = bind::bind(&any_port(), &tight_options()).expect("the system has a free port");
     let address = bound.address;
     let server = thread::spawn(move || {
         let (socket, _) = bound.socket.accept().expect("a client connects");
-        handshake::run_server(&socket, &short_limits(), || true).expect("the greeting succeeds");
+        handshake::run_server(&socket, &tight_options(), || true).expect("the greeting succeeds");
         socket
     });
-    let end = dial(&address, short_limits()).expect("the server greets");
+    let end = dial(&address, tight_options()).expect("the server greets");
     let started = Instant::now();
     assert_eq!(echo(&end, "a"), None);
     assert!(started.elapsed() < TIMEOUT);
@@ -338,18 +337,16 @@ fn dial_panics_in_a_simulation() {
     assert!(failure.message.starts_with("sockets wait in real time"), "{failure}");
 }
 
-/// When both sides have closed a connection, the connection and its server are
-/// freed.
 #[test]
 fn a_closed_connection_is_freed() {
-    let life = Arc::new(());
+    let sentinel = Arc::new(());
     let listener =
         Listener::bind(&any_port(), Options::default()).expect("the system has a free port");
-    let watched = Arc::downgrade(&life);
+    let watched = Arc::downgrade(&sentinel);
     let serving = listener.serve(move |_| {
-        let life = Arc::clone(&life);
+        let sentinel = Arc::clone(&sentinel);
         Server::new().with_service(
-            Service::new("Life").method("Count", move |(): ()| Arc::strong_count(&life) as u64),
+            Service::new("Life").method("Count", move |(): ()| Arc::strong_count(&sentinel) as u64),
         )
     });
     let serving = serving.expect("the system can start a thread");

@@ -36,7 +36,7 @@ pub(crate) fn bind(path: &Path) -> io::Result<(Socket, SocketFile)> {
         return Err(io::ErrorKind::AddrInUse.into());
     }
     let socket = bind_privately(path)?;
-    let file = SocketFile { path: path.to_owned(), identity: identity(path) };
+    let file = SocketFile { path: path.to_owned(), file_id: file_id(path) };
     Ok((socket, file))
 }
 
@@ -105,9 +105,8 @@ fn reject_non_socket(path: &Path) -> io::Result<()> {
 #[derive(Debug)]
 pub(crate) struct SocketFile {
     path: PathBuf,
-    /// The device and the inode number of this file. A later server at the same
-    /// path has a file with other numbers.
-    identity: Option<[u64; 2]>,
+    /// The device and inode, which distinguish this file from a later server's at the same path.
+    file_id: Option<[u64; 2]>,
 }
 
 impl Drop for SocketFile {
@@ -115,14 +114,14 @@ impl Drop for SocketFile {
         // If the lock is not free in time, the file stays, and the next server
         // replaces it.
         let Ok(_lock) = PathLock::acquire(&self.path) else { return };
-        if self.identity.is_some() && identity(&self.path) == self.identity {
+        if self.file_id.is_some() && file_id(&self.path) == self.file_id {
             let _ = fs::remove_file(&self.path);
         }
     }
 }
 
 /// Returns the device and the inode number of a file.
-fn identity(path: &Path) -> Option<[u64; 2]> {
+fn file_id(path: &Path) -> Option<[u64; 2]> {
     fs::symlink_metadata(path).ok().as_ref().map(device_and_inode)
 }
 
@@ -154,7 +153,7 @@ impl PathLock {
                 // function opened it. Another server may then have created and
                 // locked a new file. So the lock is valid only if the path
                 // still leads to the same file.
-                Ok(()) if identity(&path) == Some(device_and_inode(&file.metadata()?)) => {
+                Ok(()) if file_id(&path) == Some(device_and_inode(&file.metadata()?)) => {
                     return Ok(PathLock { path, _file: file });
                 }
                 Ok(()) => {}

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt};
 use std::path::PathBuf;
 
-/// Returns the temporary folder `PREFIX_LEN-UID`, and creates it if it is missing.
+/// Returns the temporary folder `PREFIX-UID`, and creates it if it is missing.
 pub(crate) fn user_folder(prefix: &str) -> io::Result<PathBuf> {
     // SAFETY: the call cannot fail, and accesses no memory of this process.
     let user = unsafe { libc::getuid() };

@@ -1,5 +1,4 @@
-//! Tests of Unix sockets: a path has one running server, and every wait has a
-//! limit.
+//! Tests that only one server can bind a Unix socket's path, and that `bind` and `dial` never hang.
 
 use super::*;
 

@@ -34,7 +34,7 @@ fn a_lack_of_threads_ends_neither_the_listener_nor_a_call() {
             false => thread::try_go("test", job),
         }
     };
-    let (serving, _closes) = serve_with(&any_port(), Options::default(), failing_spawn);
+    let (serving, _closes) = serve_with_limits(&any_port(), Options::default(), failing_spawn);
     let end = dial(serving.address(), Options::default()).expect("the server is running");
     FAIL_SPAWN.store(true, SeqCst);
     for _ in 0..3 {
@@ -59,8 +59,8 @@ fn a_call_that_gets_no_thread_ends_without_a_reply() {
             false => thread::try_go("test", job),
         }
     };
-    let (serving, closes) = serve_with(&any_port(), short_limits(), failing_spawn);
-    let end = dial(serving.address(), short_limits()).expect("the server is running");
+    let (serving, closes) = serve_with_limits(&any_port(), tight_options(), failing_spawn);
+    let end = dial(serving.address(), tight_options()).expect("the server is running");
     FAIL_SPAWN.store(true, SeqCst);
     assert_eq!(echo(&end, "a"), None);
     FAIL_SPAWN.store(false, SeqCst);
@@ -90,8 +90,8 @@ fn the_handshake_has_one_deadline() {
 }
 
 #[test]
-fn a_server_that_does_not_greet_times_out() {
-    let bound = bind::bind(&any_port(), &short_limits()).expect("the system has a free port");
+fn dial_times_out_without_a_server_handshake() {
+    let bound = bind::bind(&any_port(), &tight_options()).expect("the system has a free port");
     let options = Options { greeting_limit: Duration::from_millis(50), ..Options::default() };
     let address = &bound.address;
     let error = dial(address, options).expect_err("the server does not greet").to_string();
@@ -101,7 +101,7 @@ fn a_server_that_does_not_greet_times_out() {
 #[test]
 fn the_oldest_pending_connection_is_closed_for_a_new_one() {
     let (serving, _closes) =
-        serve_with(&any_port(), Options::default(), |limits| limits.pending = 4);
+        serve_with_limits(&any_port(), Options::default(), |limits| limits.max_pending = 4);
     let strangers: Vec<Socket> = (0..4).map(|_| connect_raw(&serving)).collect();
     let end = dial(serving.address(), Options::default()).expect("the service has room");
     assert_eq!(echo(&end, "a"), Some("a".into()));
@@ -117,7 +117,7 @@ fn the_oldest_pending_connection_is_closed_for_a_new_one() {
 #[test]
 fn a_full_service_refuses_clients() {
     let (serving, _closes) =
-        serve_with(&any_port(), Options::default(), |limits| limits.connections = 2);
+        serve_with_limits(&any_port(), Options::default(), |limits| limits.max_connections = 2);
     let first = dial(serving.address(), Options::default()).expect("the service has room");
     let _second = dial(serving.address(), Options::default()).expect("the service has room");
     let error = dial(serving.address(), Options::default()).expect_err("the service is full");
@@ -133,7 +133,7 @@ fn a_full_service_refuses_clients() {
 #[test]
 fn every_byte_of_a_token_counts() {
     let tokens = [None, Some(""), Some("\0"), Some("a"), Some("a\0"), Some("a\0\0"), Some("b")];
-    let with = |token: Option<&str>| Options { token: token.map(str::to_owned), ..short_limits() };
+    let with = |token: Option<&str>| Options { token: token.map(str::to_owned), ..tight_options() };
     for token in tokens {
         let (serving, _closes) = serve(with(token));
         for other in tokens {

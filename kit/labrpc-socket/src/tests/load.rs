@@ -1,18 +1,16 @@
-//! Tests with more calls than a service runs at the same time. The excess calls wait
-//! on their clients' side.
+//! Tests backpressure: calls beyond a server's concurrency limit wait at the client.
 
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
 use super::*;
 
-/// The number of calls that run now, and the maximum of this number so far.
 #[derive(Default)]
-struct Gauge {
+struct ConcurrencyGauge {
     current: AtomicUsize,
     peak: AtomicUsize,
 }
 
-impl Gauge {
+impl ConcurrencyGauge {
     fn run<R>(&self, call: impl FnOnce() -> R) -> R {
         self.peak.fetch_max(self.current.fetch_add(1, SeqCst) + 1, SeqCst);
         let result = call();
@@ -25,8 +23,8 @@ impl Gauge {
 fn serve_with_gauge(
     options: Options,
     limits: impl FnOnce(&mut Limits),
-) -> (Serving, Arc<Gauge>, channel::Sender<()>) {
-    let gauge = Arc::new(Gauge::default());
+) -> (Serving, Arc<ConcurrencyGauge>, channel::Sender<()>) {
+    let gauge = Arc::new(ConcurrencyGauge::default());
     let (release, gate) = channel::unbounded();
     let measured = Arc::clone(&gauge);
     let listener = Listener::bind(&any_port(), options).expect("the system has a free port");
@@ -66,14 +64,14 @@ fn pipelined_calls_wait_for_their_turn() {
 }
 
 #[test]
-fn a_full_connection_stays_and_its_calls_run_later() {
-    let (serving, gauge, release) = serve_with_gauge(short_limits(), |limits| {
-        limits.per_connection.calls = 2;
-        limits.in_all.calls = 3;
-        limits.reserved.calls = 0;
+fn a_saturated_connection_stays_open_and_queues_calls() {
+    let (serving, gauge, release) = serve_with_gauge(tight_options(), |limits| {
+        limits.max_connection_load.calls = 2;
+        limits.max_total_load.calls = 3;
+        limits.guaranteed_load.calls = 0;
     });
     let ends =
-        [(); 2].map(|()| dial(serving.address(), short_limits()).expect("the server is running"));
+        [(); 2].map(|()| dial(serving.address(), tight_options()).expect("the server is running"));
     let calls: Vec<_> = (0..8)
         .map(|call| {
             let end = ends[call % 2].clone();
@@ -82,7 +80,7 @@ fn a_full_connection_stays_and_its_calls_run_later() {
         .collect();
     // During this time, the server sends only pongs. Without these pongs, the
     // clients would consider the server crashed.
-    thread::sleep(short_limits().silence * 4);
+    thread::sleep(tight_options().silence * 4);
     assert_eq!(gauge.current.load(SeqCst), 3);
     drop(release);
     for call in calls {
@@ -94,9 +92,9 @@ fn a_full_connection_stays_and_its_calls_run_later() {
 #[test]
 fn a_first_call_does_not_wait_for_other_connections() {
     let (serving, gauge, release) =
-        serve_with_gauge(short_limits(), |limits| limits.in_all.calls = 1);
+        serve_with_gauge(tight_options(), |limits| limits.max_total_load.calls = 1);
     let [holding, other] =
-        [(); 2].map(|()| dial(serving.address(), short_limits()).expect("the server is running"));
+        [(); 2].map(|()| dial(serving.address(), tight_options()).expect("the server is running"));
     let calls = [(); 4].map(|()| {
         let end = holding.clone();
         thread::spawn(move || end.call::<_, ()>("Load.Hold", &()))
@@ -116,9 +114,10 @@ fn a_first_call_does_not_wait_for_other_connections() {
 /// closes it.
 #[test]
 fn a_full_connection_ends_when_its_client_closes_it() {
-    let (serving, closes) =
-        serve_with(&any_port(), short_limits(), |limits| limits.per_connection.calls = 1);
-    let mut socket = handshaken_socket(serving.address(), &short_limits());
+    let (serving, closes) = serve_with_limits(&any_port(), tight_options(), |limits| {
+        limits.max_connection_load.calls = 1;
+    });
+    let mut socket = handshaken_socket(serving.address(), &tight_options());
     for call in 0..2 {
         let request = Frame::Request { call, method: "Echo.Wait".into(), argument: Vec::new() };
         socket.write_all(&request.encode()).expect("the server reads on");
