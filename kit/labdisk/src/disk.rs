@@ -20,19 +20,18 @@ pub struct Disk {
     state: Mutex<State>,
     /// One condvar each for even and odd batch numbers, so that a completed sync does not wake all
     /// threads that wait for the next one.
-    synced: [Condvar; 2],
+    batch_condvars: [Condvar; 2],
 }
 
 #[derive(Debug)]
 struct State {
     /// The state after the last save.
     image: Image,
-    /// The state after the last batch that a thread has begun to write.
-    written: Baseline,
+    /// The state as of the last batch whose write has started.
+    baseline: Baseline,
     /// The number of the batch with the last save. Batches count from 1.
-    saved: u64,
-    /// The number of the last batch that is on the disk.
-    synced: u64,
+    last_dirty_batch: u64,
+    last_synced_batch: u64,
     /// `None` while a thread writes the batch `synced + 1`.
     folder: Option<Folder>,
     /// The stamp that the next batch writes, if it has changed.
@@ -83,25 +82,32 @@ impl Disk {
         let persister = Persister::new();
         let snapshot = Some(image.snapshot.clone());
         persister.save_delta(&image.head, 0, snapshot, |log| log.extend_from_slice(&image.log));
-        let (written, folder) = (Baseline::default(), Some(folder));
-        let mut state =
-            State { image, written, saved: 0, synced: 0, folder, new_stamp: None, failure: None };
+        let (baseline, folder) = (Baseline::default(), Some(folder));
+        let mut state = State {
+            image,
+            baseline,
+            last_dirty_batch: 0,
+            last_synced_batch: 0,
+            folder,
+            new_stamp: None,
+            failure: None,
+        };
         state.mark_written();
-        let disk = Arc::new(Disk { state: Mutex::new(state), synced: Default::default() });
+        let disk = Arc::new(Disk { state: Mutex::new(state), batch_condvars: Default::default() });
         persister.observe(Arc::clone(&disk) as _);
         Ok((disk, persister))
     }
 
-    /// Returns whether a folder has a journal, or may have one that this user cannot see.
+    /// Returns whether a folder has a journal. Returns true if that cannot be determined.
     pub fn exists(folder: &Path) -> bool {
         folder.join("journal").try_exists().unwrap_or(true)
     }
 
-    /// Returns the owner that the journal of a folder names, if its first sector is intact.
+    /// Returns the owner recorded in a folder's journal, if its first sector is intact.
     pub fn owner(folder: &Path) -> Option<String> {
         let mut sector = [0; journal::SECTOR_SIZE];
         File::open(folder.join("journal")).ok()?.read_exact(&mut sector).ok()?;
-        journal::owner(&sector)
+        journal::read_owner(&sector)
     }
 
     /// Replaces the metadata line, and syncs.
@@ -132,7 +138,7 @@ impl Disk {
     #[doc(hidden)]
     pub fn export_folder(folder: &Path, owner: &str) -> Result<(String, Bytes), DiskError> {
         let found = Folder::lock(folder, owner)?.read()?;
-        let (stamp, image) = found.ok_or_else(|| DiskError::at(folder, "has no journal"))?;
+        let (stamp, image) = found.ok_or_else(|| DiskError::new(folder, "has no journal"))?;
         let mut record = image.record_since(&Baseline::default());
         Ok((stamp, record.copy_to_bytes(record.remaining())))
     }
@@ -154,7 +160,7 @@ impl Disk {
     ) -> Result<(), DiskError> {
         let mut image = Image::default();
         let applied = take_bytes(&mut state).and_then(|record| image.apply(record));
-        applied.ok_or_else(|| DiskError::at(folder, "cannot take a malformed state"))?;
+        applied.ok_or_else(|| DiskError::new(folder, "cannot take a malformed state"))?;
         let mut folder = Folder::lock(folder, owner)?;
         folder.archive_journal()?;
         folder.init_journal(stamp, &image)
@@ -167,8 +173,8 @@ impl Disk {
     /// If this or an earlier write or sync has failed. The server must stop then.
     pub fn sync(&self) -> Result<(), DiskError> {
         let mut state = self.state.lock();
-        let batch = state.saved;
-        while state.synced < batch && state.failure.is_none() {
+        let batch = state.last_dirty_batch;
+        while state.last_synced_batch < batch && state.failure.is_none() {
             match state.folder.take() {
                 Some(folder) => self.write_batch(&mut state, folder),
                 None => self.batch_condvar(batch).wait(&mut state),
@@ -179,12 +185,12 @@ impl Disk {
 
     /// Returns how many batches of saves this disk has synced.
     pub fn syncs(&self) -> u64 {
-        self.state.lock().synced
+        self.state.lock().last_synced_batch
     }
 
     /// Writes all saves so far as one record. Other threads can save meanwhile.
     fn write_batch(&self, state: &mut MutexGuard<'_, State>, mut folder: Folder) {
-        let mut record = state.image.record_since(&state.written);
+        let mut record = state.image.record_since(&state.baseline);
         let fits = folder.has_room(&record) && state.new_stamp.is_none();
         if let Some(stamp) = state.new_stamp.take() {
             folder.set_stamp(stamp);
@@ -199,28 +205,28 @@ impl Disk {
         state.failure = MutexGuard::unlocked(state, write).err();
         state.folder = Some(folder);
         if state.failure.is_some() {
-            return self.synced.iter().for_each(Condvar::notify_all);
+            return self.batch_condvars.iter().for_each(Condvar::notify_all);
         }
-        state.synced += 1;
+        state.last_synced_batch += 1;
         // One of the threads that wait for the next batch writes it.
-        self.batch_condvar(state.synced + 1).notify_one();
-        self.batch_condvar(state.synced).notify_all();
+        self.batch_condvar(state.last_synced_batch + 1).notify_one();
+        self.batch_condvar(state.last_synced_batch).notify_all();
     }
 
     fn batch_condvar(&self, batch: u64) -> &Condvar {
-        &self.synced[(batch % 2) as usize]
+        &self.batch_condvars[(batch % 2) as usize]
     }
 }
 
 impl State {
     /// Assigns a change to the first batch that is not being written yet.
     fn mark_dirty(&mut self) {
-        self.saved = self.synced + if self.folder.is_some() { 1 } else { 2 };
+        self.last_dirty_batch = self.last_synced_batch + if self.folder.is_some() { 1 } else { 2 };
     }
 
     fn mark_written(&mut self) {
-        self.written.head.clone_from(&self.image.head);
-        (self.written.log, self.written.has_snapshot) = (self.image.log.len(), true);
+        self.baseline.head.clone_from(&self.image.head);
+        (self.baseline.kept_log_len, self.baseline.has_snapshot) = (self.image.log.len(), true);
     }
 }
 
@@ -229,7 +235,7 @@ impl SaveObserver for Disk {
 
     fn after(&self, change: &Change<'_>) {
         let state = &mut *self.state.lock();
-        let State { image, written, .. } = state;
+        let State { image, baseline, .. } = state;
         // Most servers pass the same snapshot with every save, usually at the same address.
         let is_new =
             |new: &&Bytes| !std::ptr::eq(&new[..], &image.snapshot[..]) && **new != image.snapshot;
@@ -242,9 +248,9 @@ impl SaveObserver for Disk {
         change.head.clone_into(&mut image.head);
         image.log.truncate(change.kept);
         image.log.extend_from_slice(change.appended);
-        written.log = written.log.min(change.kept);
+        baseline.kept_log_len = baseline.kept_log_len.min(change.kept);
         if let Some(snapshot) = snapshot {
-            (image.snapshot, written.has_snapshot) = (snapshot.clone(), false);
+            (image.snapshot, baseline.has_snapshot) = (snapshot.clone(), false);
         }
         state.mark_dirty();
     }

@@ -11,7 +11,7 @@ pub struct DiskError(String);
 
 impl DiskError {
     /// Returns an error whose message is the path, followed by `problem`.
-    pub(crate) fn at(path: &Path, problem: impl fmt::Display) -> Self {
+    pub(crate) fn new(path: &Path, problem: impl fmt::Display) -> Self {
         DiskError(format!("{} {problem}", path.display()))
     }
 }
@@ -29,7 +29,7 @@ pub(crate) fn sync_error(path: &Path) -> impl Fn(io::Error) -> DiskError {
         }
         let problem = "is on a file system that cannot sync, such as a network share, so a power \
                        cut could lose writes: keep the data on a local disk";
-        DiskError::at(path, problem)
+        DiskError::new(path, problem)
     }
 }
 

@@ -47,7 +47,7 @@ pub fn write_file(path: &Path, text: &str) -> Result<(), DiskError> {
 pub fn create_file(path: &Path) -> Result<File, DiskError> {
     // If the removal fails, `create_new` reports an error.
     let _ = fs::remove_file(path);
-    platform::private_options()
+    platform::owner_only_options()
         .write(true)
         .create_new(true)
         .open(path)

@@ -10,7 +10,7 @@ use labrt::time::{Duration, Instant};
 use crate::error::{DiskError, io_error, sync_error};
 use crate::files::{create_file, create_folder};
 use crate::journal::{self, Cursor, SECTOR_SIZE, sector_count};
-use crate::platform::{make_private, private_options, sync_folder};
+use crate::platform::{make_private, owner_only_options, sync_folder};
 use crate::record::{Baseline, Image, Record};
 
 /// The zeroed sectors in the first journal after a start. Each later journal doubles this, up to
@@ -33,18 +33,18 @@ pub(crate) struct Folder {
     lock: File,
     /// `None` only while there is no usable journal.
     journal: Option<File>,
-    end: Cursor,
+    cursor: Cursor,
     /// The size of the journal in sectors, without the last one, which stays zero.
-    size: usize,
-    /// The number of zeroed sectors to preallocate in the next journal.
-    room: usize,
+    capacity_sectors: usize,
+    /// Applies to the next journal.
+    prealloc_sectors: usize,
 }
 
 impl Folder {
     /// Creates a folder if it is missing, and locks it.
     pub(crate) fn lock(path: &Path, owner: &str) -> Result<Folder, DiskError> {
-        let fits =
-            journal::label(owner, "").len() <= journal::PAYLOAD_SIZE && !owner.contains('\n');
+        let fits = journal::format_header(owner, "").len() <= journal::PAYLOAD_SIZE
+            && !owner.contains('\n');
         assert!(fits, "the owner of a disk is one short line, not {owner:?}");
         create_folder(path)?;
         make_private(path);
@@ -54,9 +54,9 @@ impl Folder {
             stamp: String::new(),
             lock: lock(&path.join("lock"))?,
             journal: None,
-            end: Cursor::default(),
-            size: 0,
-            room: MIN_PREALLOC_SECTORS,
+            cursor: Cursor::default(),
+            capacity_sectors: 0,
+            prealloc_sectors: MIN_PREALLOC_SECTORS,
         })
     }
 
@@ -67,12 +67,12 @@ impl Folder {
         let bytes = match fs::read(&path) {
             Err(error) if error.kind() == ErrorKind::NotFound && !was_used => return Ok(None),
             Err(error) if error.kind() == ErrorKind::NotFound => {
-                return Err(DiskError::at(&path, "is missing from a used folder: put it back"));
+                return Err(DiskError::new(&path, "is missing from a used folder: put it back"));
             }
             read => read.map_err(io_error("read", &path))?,
         };
-        let open_error = |reason| DiskError::at(&path, reason);
-        let stamp = journal::stamp(&bytes, &self.owner).map_err(open_error)?;
+        let open_error = |reason| DiskError::new(&path, reason);
+        let stamp = journal::read_stamp(&bytes, &self.owner).map_err(open_error)?;
         let image = journal::read(&bytes, &self.owner).map_err(open_error)?;
         Ok(Some((stamp, image)))
     }
@@ -81,16 +81,16 @@ impl Folder {
     pub(crate) fn init_journal(&mut self, stamp: String, image: &Image) -> Result<(), DiskError> {
         self.stamp = stamp;
         // The old file may end in a torn record. After a kill or a failed sync, it may also have
-        // records that only the system's cache holds. A new journal has neither.
+        // records that exist only in the page cache. A new journal has neither.
         self.replace(image.record_since(&Baseline::default()), image.head.len() + image.log.len())?;
         let id = format!("{:<10}\n", std::process::id());
         self.lock.write_all(id.as_bytes()).map_err(io_error("write", &self.path.join("lock")))
     }
 
-    /// Sets the stamp of the next journal. The last one was not full, so the room does not double.
+    /// Sets the next journal's stamp. The last one was not full, so preallocation does not double.
     pub(crate) fn set_stamp(&mut self, stamp: String) {
         self.stamp = stamp;
-        self.room = (self.room / 2).max(MIN_PREALLOC_SECTORS);
+        self.prealloc_sectors = (self.prealloc_sectors / 2).max(MIN_PREALLOC_SECTORS);
     }
 
     /// Renames the journal to `journal.replaced`, if there is one.
@@ -102,40 +102,41 @@ impl Folder {
         }
     }
 
-    /// Returns whether the journal has room for a record.
     pub(crate) fn has_room(&self, record: &Record) -> bool {
-        self.end.sector + sector_count(record) <= self.size
+        self.cursor.next_sector + sector_count(record) <= self.capacity_sectors
     }
 
     /// Adds a record to the journal, and syncs it.
     pub(crate) fn append(&mut self, record: Record) -> Result<(), DiskError> {
         let (file, path) = (self.journal.as_mut(), self.path.join("journal"));
         let file = file.expect("a disk does not write after a failure");
-        self.end.write(file, record).map_err(io_error("write", &path))?;
+        self.cursor.write(file, record).map_err(io_error("write", &path))?;
         file.sync_data().map_err(sync_error(&path))
     }
 
     /// Rewrites the journal as one full-state record, and preallocates at least `min_free` bytes.
-    pub(crate) fn replace(&mut self, whole: Record, min_free: usize) -> Result<(), DiskError> {
+    pub(crate) fn replace(&mut self, state: Record, min_free: usize) -> Result<(), DiskError> {
         let (new, path) = (self.path.join("journal.new"), self.path.join("journal"));
-        let room = self.room.max(min_free / SECTOR_SIZE);
+        let prealloc_sectors = self.prealloc_sectors.max(min_free / SECTOR_SIZE);
         // Windows does not replace an open file.
         self.journal = None;
-        let label = journal::label(&self.owner, &self.stamp);
-        let (file, end) = write_journal(&new, &label, whole, room).inspect_err(|_| {
-            // Give the space back. If that fails too, the next start overwrites the file.
-            let _ = fs::remove_file(&new);
-        })?;
+        let label = journal::format_header(&self.owner, &self.stamp);
+        let (file, cursor) =
+            write_journal(&new, &label, state, prealloc_sectors).inspect_err(|_| {
+                // Free the disk space. If that fails too, the next start overwrites the file.
+                let _ = fs::remove_file(&new);
+            })?;
         fs::rename(&new, &path).map_err(io_error("replace", &path))?;
         sync_folder(&self.path).map_err(sync_error(&self.path))?;
-        (self.journal, self.end, self.size) = (Some(file), end, end.sector + room);
-        self.room = (2 * self.room).min(MAX_PREALLOC_SECTORS);
+        (self.journal, self.cursor, self.capacity_sectors) =
+            (Some(file), cursor, cursor.next_sector + prealloc_sectors);
+        self.prealloc_sectors = (2 * self.prealloc_sectors).min(MAX_PREALLOC_SECTORS);
         Ok(())
     }
 }
 
 fn lock(path: &Path) -> Result<File, DiskError> {
-    let file = private_options().write(true).create(true).truncate(false).open(path);
+    let file = owner_only_options().write(true).create(true).truncate(false).open(path);
     let (file, started) = (file.map_err(io_error("open", path))?, Instant::now());
     loop {
         match file.try_lock() {
@@ -147,7 +148,7 @@ fn lock(path: &Path) -> Result<File, DiskError> {
             Err(TryLockError::WouldBlock) => {
                 let id = fs::read_to_string(path).ok().and_then(|id| id.trim().parse::<u32>().ok());
                 let holder = id.map_or("another process".to_owned(), |id| format!("process {id}"));
-                return Err(DiskError::at(path, format!("is held by {holder}: stop it first")));
+                return Err(DiskError::new(path, format!("is held by {holder}: stop it first")));
             }
         }
     }
@@ -157,23 +158,23 @@ fn lock(path: &Path) -> Result<File, DiskError> {
 fn write_journal(
     path: &Path,
     label: &str,
-    whole: Record,
-    room: usize,
+    state: Record,
+    prealloc_sectors: usize,
 ) -> Result<(File, Cursor), DiskError> {
-    let mut end = Cursor::default();
+    let mut cursor = Cursor::default();
     let mut file = create_file(path)?;
     let write = || {
-        end.write(&mut file, label.as_bytes())?;
-        end.write(&mut file, whole)?;
+        cursor.write(&mut file, label.as_bytes())?;
+        cursor.write(&mut file, state)?;
         // Write real zeros, not a sparse hole, so that later syncs change no file system metadata.
         let zeros = vec![0; 128 * SECTOR_SIZE];
-        for _ in 0..(room + 1).div_ceil(128) {
+        for _ in 0..(prealloc_sectors + 1).div_ceil(128) {
             file.write_all(&zeros)?;
         }
-        file.seek(SeekFrom::Start((end.sector * SECTOR_SIZE) as u64))?;
+        file.seek(SeekFrom::Start((cursor.next_sector * SECTOR_SIZE) as u64))?;
         Ok(file)
     };
     let file = write().map_err(io_error("write", path))?;
     file.sync_all().map_err(sync_error(path))?;
-    Ok((file, end))
+    Ok((file, cursor))
 }

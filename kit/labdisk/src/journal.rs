@@ -9,13 +9,13 @@ use crate::record::{Image, take_bytes};
 /// The unit that a disk writes atomically.
 pub(crate) const SECTOR_SIZE: usize = 512;
 
-/// The bytes of a sector before the number of its record and its checksum.
+/// The size of a sector without its trailer: the record number and the checksum.
 pub(crate) const PAYLOAD_SIZE: usize = SECTOR_SIZE - 8;
 
 /// The first word of a journal.
 const MAGIC: &str = "labdisk ";
 
-const VERSION_PLAIN: &str = "1";
+const VERSION_UNSTAMPED: &str = "1";
 
 const VERSION_STAMPED: &str = "2";
 
@@ -24,17 +24,15 @@ const MAX_WRITE_SECTORS: usize = 512;
 /// The append position in a journal.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Cursor {
-    /// The index of the next sector.
-    pub(crate) sector: usize,
-    /// The number of the next record.
-    record: u32,
+    pub(crate) next_sector: usize,
+    next_record: u32,
 }
 
-/// Returns the record that begins a journal.
-pub(crate) fn label(owner: &str, stamp: &str) -> String {
+/// Formats a journal's header record, which the format calls its label.
+pub(crate) fn format_header(owner: &str, stamp: &str) -> String {
     assert!(!stamp.contains(['\n', '\0']), "the stamp of a disk is one line, not {stamp:?}");
     match stamp {
-        "" => format!("{MAGIC}{VERSION_PLAIN}\n{owner}\n"),
+        "" => format!("{MAGIC}{VERSION_UNSTAMPED}\n{owner}\n"),
         _ => format!("{MAGIC}{VERSION_STAMPED}\n{owner}\n{stamp}\n"),
     }
 }
@@ -50,14 +48,14 @@ impl Cursor {
             let mut batch = vec![0; sector_count(&record).min(MAX_WRITE_SECTORS) * SECTOR_SIZE];
             for sector in batch.chunks_exact_mut(SECTOR_SIZE) {
                 record.copy_to_slice(&mut sector[..record.remaining().min(PAYLOAD_SIZE)]);
-                sector[PAYLOAD_SIZE..][..4].copy_from_slice(&self.record.to_le_bytes());
-                let checksum = checksum(self.sector, sector);
+                sector[PAYLOAD_SIZE..][..4].copy_from_slice(&self.next_record.to_le_bytes());
+                let checksum = checksum(self.next_sector, sector);
                 sector[SECTOR_SIZE - 4..].copy_from_slice(&checksum);
-                self.sector += 1;
+                self.next_sector += 1;
             }
             out.write_all(&batch)?;
         }
-        self.record += 1;
+        self.next_record += 1;
         Ok(())
     }
 }
@@ -71,7 +69,8 @@ fn checksum(index: usize, sector: &[u8]) -> [u8; 4] {
 
 /// Replays `owner`'s journal. An error message is worded to follow the file's name.
 pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
-    let label_sectors = sector_count(&label(owner, &stamp(journal, owner)?).as_bytes());
+    let label_sectors =
+        sector_count(&format_header(owner, &read_stamp(journal, owner)?).as_bytes());
     let mut image = Image::default();
     let (mut number, mut record) = (1_u32, Vec::new());
     // Whether a sector was never written. Only sectors of the same record may follow it.
@@ -83,12 +82,14 @@ pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
         }
         check_sector(index, sector)?;
         if sector[PAYLOAD_SIZE..][..4] != number.to_le_bytes() {
-            return Err(corruption(index, "an earlier record is incomplete"));
+            return Err(corruption_error(index, "an earlier record is incomplete"));
         }
         if !has_gap {
             record.extend_from_slice(&sector[..PAYLOAD_SIZE]);
             if let Some(complete) = take_bytes(&mut &record[..]) {
-                image.apply(complete).ok_or_else(|| corruption(index, "a record is malformed"))?;
+                image
+                    .apply(complete)
+                    .ok_or_else(|| corruption_error(index, "a record is malformed"))?;
                 number += 1;
                 record.clear();
             }
@@ -96,27 +97,27 @@ pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
     }
     match (has_gap, number) {
         (false, _) => {
-            Err(corruption(journal.len() / SECTOR_SIZE, "the end of the file is missing"))
+            Err(corruption_error(journal.len() / SECTOR_SIZE, "the end of the file is missing"))
         }
-        // The first record was synced before the file got its name.
-        (true, 1) => Err(corruption(label_sectors, "the first record is incomplete")),
+        // The first record was synced before the file was renamed into place.
+        (true, 1) => Err(corruption_error(label_sectors, "the first record is incomplete")),
         (true, _) => Ok(image),
     }
 }
 
 /// Returns the owner in the first sector of a journal.
-pub(crate) fn owner(sector: &[u8; SECTOR_SIZE]) -> Option<String> {
+pub(crate) fn read_owner(sector: &[u8; SECTOR_SIZE]) -> Option<String> {
     check_sector(0, sector).ok()?;
     let label = String::from_utf8_lossy(&sector[..PAYLOAD_SIZE]);
     label.strip_prefix(MAGIC)?.split('\n').nth(1).map(str::to_owned)
 }
 
-/// Checks the label of the journal of `owner`, and returns its stamp.
-pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
+/// Validates the header of `owner`'s journal, and returns its stamp.
+pub(crate) fn read_stamp(journal: &[u8], owner: &str) -> Result<String, String> {
     let label = String::from_utf8_lossy(&journal[..journal.len().min(PAYLOAD_SIZE)]);
     let mut lines = label.strip_prefix(MAGIC).ok_or("is not a journal of a server")?.split('\n');
     let (version, found) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
-    if ![VERSION_PLAIN, VERSION_STAMPED].contains(&version) && version.parse::<u32>().is_ok() {
+    if ![VERSION_UNSTAMPED, VERSION_STAMPED].contains(&version) && version.parse::<u32>().is_ok() {
         return Err(format!(
             "has version {version} of the format, not {VERSION_STAMPED}: update the kit"
         ));
@@ -138,14 +139,14 @@ pub(crate) fn stamp(journal: &[u8], owner: &str) -> Result<String, String> {
             return Ok(lines[2..line_count].concat());
         }
     }
-    Err(corruption(journal.len() / SECTOR_SIZE, "the file is too short"))
+    Err(corruption_error(journal.len() / SECTOR_SIZE, "the file is too short"))
 }
 
 fn check_sector(index: usize, sector: &[u8]) -> Result<(), String> {
     let is_intact = sector[SECTOR_SIZE - 4..] == checksum(index, sector);
-    if is_intact { Ok(()) } else { Err(corruption(index, "the checksum is wrong")) }
+    if is_intact { Ok(()) } else { Err(corruption_error(index, "the checksum is wrong")) }
 }
 
-fn corruption(sector: usize, reason: &str) -> String {
+fn corruption_error(sector: usize, reason: &str) -> String {
     format!("is damaged at byte {}: {reason}", sector * SECTOR_SIZE)
 }

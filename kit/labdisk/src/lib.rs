@@ -1,4 +1,4 @@
-//! A real disk behind a [`Persister`](labrt::storage::Persister).
+//! Durable storage for a [`Persister`](labrt::storage::Persister), using a write-ahead log.
 //!
 //! A save only updates memory, so it does not block, and the server may hold its lock.
 //! [`Disk::sync`] blocks until all earlier saves are durable. The host calls it before the server
@@ -14,7 +14,7 @@
 //! | `journal.replaced` | the journal before the last [`Disk::import`] |
 //! | `lock` | locked by the process that uses the folder; its id, once there is a journal |
 //!
-//! On Unix, only their user can read the folder and its files.
+//! On Unix, only the owner can read the folder and its files.
 //!
 //! # The journal, versions 1 and 2
 //!

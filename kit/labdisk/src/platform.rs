@@ -20,8 +20,8 @@ pub(crate) fn is_sync_unsupported(error: &io::Error) -> bool {
         || matches!(error.kind(), io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput)
 }
 
-/// Returns the options for a file that only this user may read. On Windows, the folder decides.
-pub(crate) fn private_options() -> OpenOptions {
+/// Returns the options for an owner-only file. On Windows, it inherits the folder's permissions.
+pub(crate) fn owner_only_options() -> OpenOptions {
     #[allow(unused_mut, reason = "Windows has no mode")]
     let mut options = File::options();
     #[cfg(unix)]

@@ -18,8 +18,7 @@ pub(crate) struct Image {
 #[derive(Debug, Default)]
 pub(crate) struct Baseline {
     pub(crate) head: Vec<u8>,
-    /// The number of bytes at the start of the log that have not changed.
-    pub(crate) log: usize,
+    pub(crate) kept_log_len: usize,
     pub(crate) has_snapshot: bool,
 }
 
@@ -34,9 +33,9 @@ impl Image {
         front.put_u64_le(self.head.len() as u64);
         front.put_u64_le(changes.len() as u64);
         for (start, end) in changes {
-            put_at(&mut front, start, &self.head[start..end]);
+            put_patch(&mut front, start, &self.head[start..end]);
         }
-        put_at(&mut front, written.log, &self.log[written.log..]);
+        put_patch(&mut front, written.kept_log_len, &self.log[written.kept_log_len..]);
         let mut snapshot = Bytes::new();
         front.put_u8(u8::from(!written.has_snapshot));
         if !written.has_snapshot {
@@ -85,7 +84,7 @@ fn changed_ranges(old: &[u8], new: &[u8]) -> Vec<(usize, usize)> {
     ranges
 }
 
-fn put_at(record: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
+fn put_patch(record: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
     record.put_u64_le(offset as u64);
     record.put_u64_le(bytes.len() as u64);
     record.extend_from_slice(bytes);

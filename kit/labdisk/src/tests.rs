@@ -193,7 +193,7 @@ fn no_sync_succeeds_after_a_failure() {
     assert_eq!(open(folder.path()).1.raft_state(), [1][..]);
 }
 
-/// The file was made from the description of the format. Its third record is torn.
+/// The sample file was built from the format's specification. Its third record is torn.
 #[test]
 fn a_journal_of_version_1_opens() {
     let folder = tempfile::tempdir().unwrap();
