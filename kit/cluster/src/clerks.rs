@@ -1,4 +1,4 @@
-//! Runs the lab's clerks with a timeout, since they would retry forever.
+//! Runs the lab's clients (clerks) with a timeout, since they would otherwise retry forever.
 
 use std::sync::Arc;
 
@@ -35,8 +35,9 @@ impl ClerkPool {
         timeout: Duration,
     ) -> Result<Reply, ClerkError> {
         let (caller, clerk) = self.idle.lock().pop().unzip();
-        let caller = caller.unwrap_or_else(|| Caller::clerk(&self.layout));
-        let (ends, make, key) = (caller.ends(&self.layout), self.layout.lab.clerk, key.to_owned());
+        let caller = caller.unwrap_or_else(|| Caller::for_clerk(&self.layout));
+        let (ends, make, key) =
+            (caller.client_ends(&self.layout), self.layout.lab.clerk, key.to_owned());
         let (reply, clerk) = run_with_timeout(timeout, &caller, move || {
             let clerk = clerk.unwrap_or_else(|| make(ends));
             (clerk(&key, &request), clerk)
@@ -45,15 +46,15 @@ impl ClerkPool {
         Ok(reply)
     }
 
-    /// Runs a job with a new clerk of the controller.
+    /// Runs a job with a new client of the shard controller.
     pub(crate) fn with_controller<R: Send + 'static>(
         &self,
         timeout: Duration,
         job: impl FnOnce(&dyn Controller) -> R + Send + 'static,
     ) -> Result<R, ClerkError> {
         let make = self.layout.lab.sharding.as_ref().expect("the caller has checked the lab").clerk;
-        let caller = Caller::clerk(&self.layout);
-        let ends = caller.ends(&self.layout);
+        let caller = Caller::for_clerk(&self.layout);
+        let ends = caller.client_ends(&self.layout);
         run_with_timeout(timeout, &caller, move || job(&*make(ends)))
     }
 }

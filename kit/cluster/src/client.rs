@@ -37,7 +37,7 @@ const NODE_TIMING: CallTiming =
     CallTiming { timeout: Duration::from_secs(3), fail_delay: Duration::from_millis(50) };
 
 /// A lazily established connection to one node.
-pub(crate) struct Link {
+pub(crate) struct NodeLink {
     host: Host,
     token: Option<String>,
     /// The identity that the node must report. Detects `--peers` lists that differ in order.
@@ -59,9 +59,9 @@ struct Connection {
     client: NodeClient,
 }
 
-impl Link {
+impl NodeLink {
     fn new(host: Host, token: Option<String>, identity: String) -> Self {
-        Link { host, token, identity, state: Mutex::new(State::New), upload_id: Mutex::new(0) }
+        NodeLink { host, token, identity, state: Mutex::new(State::New), upload_id: Mutex::new(0) }
     }
 
     pub(crate) fn to_node(layout: &Layout, node: usize) -> Self {
@@ -80,7 +80,7 @@ impl Link {
             return Ok(reply);
         }
         // After a timeout, the node is slow, or it has moved and its old address is silent.
-        if started.elapsed() < timeout || self.has_moved(&connection.address) {
+        if started.elapsed() < timeout || self.address_changed(&connection.address) {
             let mut state = self.state.lock();
             if matches!(&*state, State::Connected(it) if Arc::ptr_eq(it, &connection)) {
                 *state = State::New;
@@ -89,8 +89,8 @@ impl Link {
         Err(format!("{} does not reply", self.host))
     }
 
-    /// The caller has no time left, so only the next call sees the result of this lookup.
-    fn has_moved(&self, address: &Address) -> bool {
+    /// Does not wait for DNS, as the call has timed out. The next call sees the lookup's result.
+    fn address_changed(&self, address: &Address) -> bool {
         self.host.resolve_within(Duration::ZERO).is_ok_and(|found| found != *address)
     }
 
@@ -148,7 +148,7 @@ impl Link {
         self.rpc(timeout * size.div_ceil(CHUNK_SIZE) as u32, |node| node.call(&call)).ok()
     }
 
-    pub(crate) fn receive(&self, reply: Body, timeout: Duration) -> Option<Vec<u8>> {
+    pub(crate) fn fetch_reply(&self, reply: Body, timeout: Duration) -> Option<Vec<u8>> {
         match reply {
             Body::Whole(bytes) => Some(bytes.into()),
             Body::Pieces { number, size } => {
@@ -168,7 +168,7 @@ impl Link {
 pub(crate) fn check_token(layout: &Layout) -> anyhow::Result<()> {
     let (done, results) = channel::unbounded();
     for node in layout.nodes() {
-        let (link, done) = (Link::to_node(layout, node), done.clone());
+        let (link, done) = (NodeLink::to_node(layout, node), done.clone());
         thread::go("token", move || {
             let accepts = link.connection().is_ok();
             let _ = done.send((node, accepts, !accepts && link.rejects_token()));
@@ -197,54 +197,57 @@ pub(crate) fn wrong_token_message(layout: &Layout, nodes: &[usize]) -> String {
 
 /// A node or a clerk, with its own connections to all nodes.
 pub(crate) struct Caller {
-    /// The node; `None` for a clerk.
-    from: Option<Arc<Identity>>,
+    /// The calling node's identity; `None` for a clerk.
+    identity: Option<Arc<Identity>>,
     /// The number of nodes in group 0, which is the controller if there are others.
     first_group_size: usize,
     /// The credentials of the group 0 node that replied most recently.
-    referrer: Mutex<Option<Credentials>>,
-    links: Vec<Arc<Link>>,
+    referring_node: Mutex<Option<Credentials>>,
+    links: Vec<Arc<NodeLink>>,
     is_cancelled: AtomicBool,
 }
 
 impl Caller {
-    pub(crate) fn node(layout: &Layout, node: Arc<Identity>) -> Arc<Self> {
-        Self::new(Some(node), layout.servers, layout.nodes().map(|to| Link::to_node(layout, to)))
+    pub(crate) fn for_node(layout: &Layout, node: Arc<Identity>) -> Arc<Self> {
+        let links = layout.nodes().map(|to| NodeLink::to_node(layout, to));
+        Self::new(Some(node), layout.group_size, links)
     }
 
-    pub(crate) fn clerk(layout: &Layout) -> Arc<Self> {
-        Self::new(None, layout.servers, layout.nodes().map(|to| Link::to_node(layout, to)))
+    pub(crate) fn for_clerk(layout: &Layout) -> Arc<Self> {
+        Self::new(None, layout.group_size, layout.nodes().map(|to| NodeLink::to_node(layout, to)))
     }
 
     fn new(
-        from: Option<Arc<Identity>>,
+        identity: Option<Arc<Identity>>,
         first_group_size: usize,
-        links: impl Iterator<Item = Link>,
+        links: impl Iterator<Item = NodeLink>,
     ) -> Arc<Self> {
         let links = links.map(Arc::new).collect();
-        let referrer = Mutex::new(None);
+        let referring_node = Mutex::new(None);
         let is_cancelled = AtomicBool::new(false);
-        Arc::new(Caller { from, first_group_size, referrer, links, is_cancelled })
+        Arc::new(Caller { identity, first_group_size, referring_node, links, is_cancelled })
     }
 
-    fn sender_to(&self, node: usize) -> Sender {
-        match &self.from {
+    fn sender_credentials(&self, node: usize) -> Sender {
+        match &self.identity {
             Some(identity) => Sender::Node(identity.credentials()),
-            None => Sender::Clerk(self.referrer.lock().filter(|_| node >= self.first_group_size)),
+            None => {
+                Sender::Clerk(self.referring_node.lock().filter(|_| node >= self.first_group_size))
+            }
         }
     }
 
     /// Returns whether the lab may see a reply.
     fn accept_reply(&self, from: Credentials) -> bool {
         if from.node < self.first_group_size {
-            *self.referrer.lock() = Some(from);
+            *self.referring_node.lock() = Some(from);
         }
-        self.from.as_ref().is_none_or(|identity| identity.accept_reply(from))
+        self.identity.as_ref().is_none_or(|identity| identity.accept_reply(from))
     }
 
     /// Exchanges rosters with a node, so that it admits the next request.
     fn sync_roster(&self, node: usize, timeout: Duration) {
-        if let Some(identity) = &self.from
+        if let Some(identity) = &self.identity
             && let Ok(theirs) =
                 self.links[node].rpc(timeout, |it| it.meet(&identity.stamp().roster))
         {
@@ -257,36 +260,36 @@ impl Caller {
         self.is_cancelled.store(true, Relaxed);
     }
 
-    pub(crate) fn end(self: &Arc<Self>, node: usize) -> ClientEnd {
+    pub(crate) fn client_end(self: &Arc<Self>, node: usize) -> ClientEnd {
         ClientEnd::new(NodeTransport { caller: Arc::clone(self), node: Some(node) })
     }
 
-    pub(crate) fn ends(self: &Arc<Self>, layout: &Layout) -> Ends {
+    pub(crate) fn client_ends(self: &Arc<Self>, layout: &Layout) -> Ends {
         let (caller, names) = (Arc::clone(self), layout.names(layout.nodes()));
         let by_name = move |name: &str| match names.iter().position(|known| known == name) {
-            Some(node) => caller.end(node),
+            Some(node) => caller.client_end(node),
             None => ClientEnd::new(NodeTransport { caller: Arc::clone(&caller), node: None }),
         };
-        let first = layout.members(0).map(|node| self.end(node)).collect();
+        let first = layout.members(0).map(|node| self.client_end(node)).collect();
         Ends { first, by_name: Arc::new(by_name) }
     }
 }
 
-/// Returns ends for a clerk in your own program. `lab` is the name of a lab without shards, and
-/// `peers` and `token` are those of its nodes. The ends connect when a call needs it.
+/// Returns RPC endpoints for a clerk in your own program. `lab` names an unsharded lab, and `peers`
+/// and `token` must match its nodes' settings. The endpoints connect lazily.
 pub fn connect(lab: &str, peers: &[Address], token: Option<&str>) -> Vec<ClientEnd> {
     let links = peers.iter().enumerate().map(|(node, address)| {
         let identity = crate::layout::identity(lab, &format!("s{node}"), peers.len());
-        Link::new(Host::Fixed(address.clone()), token.map(str::to_owned), identity)
+        NodeLink::new(Host::Fixed(address.clone()), token.map(str::to_owned), identity)
     });
     let caller = Caller::new(None, peers.len(), links);
-    (0..peers.len()).map(|node| caller.end(node)).collect()
+    (0..peers.len()).map(|node| caller.client_end(node)).collect()
 }
 
 /// The transport behind the `ClientEnd`s that lab code uses.
 struct NodeTransport {
     caller: Arc<Caller>,
-    /// `None` for a name that no node has.
+    /// `None` for an unknown server name.
     node: Option<usize>,
 }
 
@@ -300,12 +303,12 @@ impl NodeTransport {
         cap: impl Fn(Duration) -> Duration,
     ) -> Option<Answer> {
         let link = &self.caller.links[self.node?];
-        let (from, method) = (self.caller.sender_to(self.node?), method.to_owned());
+        let (from, method) = (self.caller.sender_credentials(self.node?), method.to_owned());
         let call = |bytes| Call { from, method, argument: Body::Whole(bytes) };
         if bytes.len() <= CHUNK_SIZE {
             return link.rpc(cap(timeout), |node| node.call(&call(bytes))).ok();
         }
-        // The request must arrive even if the caller stops waiting, as a short one does.
+        // Like an unchunked request, this one must arrive even if the caller stops waiting.
         let (link, call) = (Arc::clone(link), call(Bytes::new()));
         let (done, answer) = channel::bounded(1);
         thread::go("long request", move || _ = done.send(link.call_chunked(call, bytes, timeout)));
@@ -323,22 +326,22 @@ impl Transport for NodeTransport {
         if self.caller.is_cancelled.load(Relaxed) {
             thread::exit();
         }
-        if let Some(identity) = &self.caller.from {
+        if let Some(identity) = &self.caller.identity {
             sync(&identity.disk);
         }
         let CallTiming { timeout, fail_delay } =
-            self.caller.from.as_ref().map_or(CLERK_TIMING, |_| NODE_TIMING);
+            self.caller.identity.as_ref().map_or(CLERK_TIMING, |_| NODE_TIMING);
         let cap = |time: Duration| {
             deadline.map_or(time, |deadline| time.min(deadline.duration_since(Instant::now())))
         };
         let started = Instant::now();
         let bytes = Bytes::from(argument.into_bytes());
-        if self.caller.from.is_none() && bytes.len() > MAX_REQUEST_BYTES {
+        if self.caller.identity.is_none() && bytes.len() > MAX_REQUEST_BYTES {
             return Err(CallError::TooLong { bytes: bytes.len(), limit: MAX_REQUEST_BYTES });
         }
         let reply = match self.node.zip(self.send(method.as_str(), bytes, timeout, cap)) {
             Some((node, Answer::Reply(from, body))) if self.caller.accept_reply(from) => {
-                self.caller.links[node].receive(body, timeout)
+                self.caller.links[node].fetch_reply(body, timeout)
             }
             Some((node, Answer::Stranger)) => {
                 self.caller.sync_roster(node, cap(timeout));

@@ -8,7 +8,7 @@ use labrt::thread;
 use labrt::time::{Duration, Instant};
 
 use crate::clerks::{ClerkError, ClerkPool};
-use crate::client::Link;
+use crate::client::NodeLink;
 use crate::data_dir::DataDir;
 use crate::lab::{Reply, Request};
 use crate::layout::{Layout, NodeSelector};
@@ -25,17 +25,17 @@ pub(crate) struct Cluster {
     pub(crate) data_dir: DataDir,
     pub(crate) clerks: ClerkPool,
     /// Held while a benchmark runs, because two benchmarks would write the same keys.
-    pub(crate) bench: Mutex<()>,
-    links: Vec<Link>,
-    /// `None` if the user has started the nodes.
+    pub(crate) bench_lock: Mutex<()>,
+    links: Vec<NodeLink>,
+    /// `None` with `--peers`, where the user manages the processes.
     processes: Option<Mutex<Processes>>,
 }
 
 impl Cluster {
     pub(crate) fn new(layout: Layout, data_dir: DataDir, processes: Option<Processes>) -> Self {
-        let links = layout.nodes().map(|node| Link::to_node(&layout, node)).collect();
+        let links = layout.nodes().map(|node| NodeLink::to_node(&layout, node)).collect();
         let (clerks, processes) = (ClerkPool::new(&layout), processes.map(Mutex::new));
-        Cluster { layout, data_dir, clerks, bench: Mutex::new(()), links, processes }
+        Cluster { layout, data_dir, clerks, bench_lock: Mutex::new(()), links, processes }
     }
 
     /// Runs a command, and returns its output. `timeout` bounds each wait for the servers.
@@ -83,7 +83,7 @@ impl Cluster {
                     report("restarted", nodes)
                 })
             }
-            Command::Replace { node } => replace::run(self, self.layout.node(&node)?, timeout),
+            Command::Replace { node } => replace::run(self, self.layout.find_node(&node)?, timeout),
             Command::Partition { nodes } => {
                 let side = self.select_nodes(&nodes, timeout)?;
                 if side.len() == self.links.len() {
@@ -114,7 +114,7 @@ impl Cluster {
             if processes.is_killed(node) {
                 bail!("killed");
             }
-            if let Some(reason) = processes.failure(node) {
+            if let Some(reason) = processes.crash_reason(node) {
                 bail!(reason);
             }
         }
@@ -125,7 +125,7 @@ impl Cluster {
         }
     }
 
-    /// Starts nodes again, and waits until they serve.
+    /// Restarts nodes, and waits until they are ready.
     pub(crate) fn restart(&self, nodes: &[usize], timeout: Duration) -> Result<()> {
         self.processes()?.restart(nodes)?;
         self.await_all_ready(nodes, timeout).into_values().next().map_or(Ok(()), Err)
@@ -154,7 +154,7 @@ impl Cluster {
         }
         // A node's repair hint depends on which other nodes failed, which is known only now.
         for &node in nodes {
-            if let Some(failure) = self.failure(node) {
+            if let Some(failure) = self.crash_reason(node) {
                 errors.insert(node, Error::msg(failure));
             }
         }
@@ -162,22 +162,21 @@ impl Cluster {
     }
 
     /// Returns an error message if the node's process exited without a `kill` command.
-    pub(crate) fn failure(&self, node: usize) -> Option<String> {
-        let reason = self.processes().ok()?.failure(node)?;
+    pub(crate) fn crash_reason(&self, node: usize) -> Option<String> {
+        let reason = self.processes().ok()?.crash_reason(node)?;
         Some(format!("{} has stopped: {reason}", self.layout.name(node)))
     }
 
-    /// Waits until a node that was just started serves.
     fn await_ready(&self, node: usize, timeout: Duration) -> Result<()> {
         let started = Instant::now();
         while let Err(reason) = self.status(node) {
-            if let Some(failure) = self.failure(node) {
+            if let Some(failure) = self.crash_reason(node) {
                 bail!(failure);
             }
             if let Some(peer) = self.blocking_peer(node) {
                 let name = self.layout.name(node);
                 let waits = identity::waiting_message(&self.layout, &[peer]);
-                bail!(self.failure(peer).unwrap_or(format!("{name} {waits}")));
+                bail!(self.crash_reason(peer).unwrap_or(format!("{name} {waits}")));
             }
             // A short timeout is meant for operations. Startup reads and writes the whole state.
             if started.elapsed() > timeout.max(Duration::from_secs(10)) {
@@ -195,7 +194,6 @@ impl Cluster {
         awaited.into_iter().find(|peer| down.contains(peer))
     }
 
-    /// Waits until a group has a leader, and returns it.
     pub(crate) fn await_leader(&self, group: usize, timeout: Duration) -> Result<usize> {
         let started = Instant::now();
         loop {
@@ -264,7 +262,7 @@ impl Cluster {
     pub(crate) fn down_nodes(&self) -> Result<Vec<usize>> {
         let mut processes = self.processes()?;
         let is_down =
-            |&node: &usize| processes.is_killed(node) || processes.failure(node).is_some();
+            |&node: &usize| processes.is_killed(node) || processes.crash_reason(node).is_some();
         Ok(self.layout.nodes().filter(is_down).collect())
     }
 
@@ -287,7 +285,7 @@ impl Cluster {
     /// Adds groups to the shard configuration or removes them, and formats the result.
     fn reconfigure(&self, words: &[String], joins: bool, timeout: Duration) -> Result<String> {
         let layout = self.layout.clone();
-        let groups = words.iter().map(|word| Ok(layout.group(word)? as u64));
+        let groups = words.iter().map(|word| Ok(layout.find_group(word)? as u64));
         let gids = Vec::from_iter(groups.collect::<Result<BTreeSet<u64>>>()?);
         let changed = self.clerks.with_controller(timeout, move |controller| {
             // A student's controller is not required to reject invalid requests.

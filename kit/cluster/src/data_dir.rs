@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `s0/`, ... | the disk of each node |
 //! | `disk-of-s0`, ... | each disk's marker file: see `identity/node_dir.rs` |
-//! | `s0.log`, ... | what each node has printed since the cluster has started |
+//! | `s0.log`, ... | each node's output since the cluster started |
 //! | `cluster` | `cluster 1: LAB, N servers, N groups`; the first number is the format's version |
 //! | `lock` | locked by the supervisor |
 //! | `running` | the address and the token of the supervisor, for other shells |
@@ -30,9 +30,8 @@ pub(crate) struct DataDir(pub(crate) PathBuf);
 
 /// The size of a cluster, which cannot change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Shape {
-    /// The number of servers in each group.
-    pub(crate) servers: u8,
+pub(crate) struct ClusterSize {
+    pub(crate) group_size: u8,
     /// The number of groups other than group 0.
     pub(crate) groups: u8,
 }
@@ -67,40 +66,40 @@ impl DataDir {
         }
     }
 
-    /// Returns the stored shape, if any. Fails if it conflicts with the lab or the options.
-    pub(crate) fn shape(&self, lab: &Lab, options: &Options) -> Result<Option<Shape>> {
-        let Some((found, shape)) = self.read_shape()? else { return Ok(None) };
+    /// Returns the stored cluster size, if any. Fails if it conflicts with the lab or the options.
+    pub(crate) fn checked_size(&self, lab: &Lab, options: &Options) -> Result<Option<ClusterSize>> {
+        let Some((found, size)) = self.read_size()? else { return Ok(None) };
         let matches = |wanted: Option<u8>, old| wanted.is_none_or(|wanted| wanted == old);
         let mismatch = if found != lab.name {
             format!("the data of {found}")
-        } else if !matches(options.servers, shape.servers) {
-            format!("a cluster with --servers {}", shape.servers)
-        } else if !matches(options.groups, shape.groups) {
-            format!("a cluster with --groups {}", shape.groups)
+        } else if !matches(options.servers, size.group_size) {
+            format!("a cluster with --servers {}", size.group_size)
+        } else if !matches(options.groups, size.groups) {
+            format!("a cluster with --groups {}", size.groups)
         } else {
-            return Ok(Some(shape));
+            return Ok(Some(size));
         };
         Err(anyhow!("{} has {mismatch}: choose another folder with --data", self.0.display()))
     }
 
-    /// Returns the lab and the shape of the folder's cluster, or `None` if the folder is new.
-    pub(crate) fn read_shape(&self) -> Result<Option<(String, Shape)>> {
+    /// Returns the stored lab name and cluster size, or `None` if the directory is new.
+    pub(crate) fn read_size(&self) -> Result<Option<(String, ClusterSize)>> {
         let path = self.0.join("cluster");
         let text = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return self.infer_shape(),
+            Err(error) if error.kind() == ErrorKind::NotFound => return self.infer_size(),
             read => read.with_context(|| io_context("read", &path))?,
         };
-        let (lab, shape) = parse_shape(&text).with_context(|| {
+        let (lab, size) = parse_size(&text).with_context(|| {
             format!(
                 "{} is damaged, or from a newer kit: delete it, or update the kit",
                 path.display()
             )
         })?;
-        Ok(Some((lab.to_owned(), shape)))
+        Ok(Some((lab.to_owned(), size)))
     }
 
-    /// Infers the lab and shape by a vote among the journals, since one may be foreign.
-    fn infer_shape(&self) -> Result<Option<(String, Shape)>> {
+    /// Infers the lab and size by a vote among the journals, since one may be foreign.
+    fn infer_size(&self) -> Result<Option<(String, ClusterSize)>> {
         let entries = match fs::read_dir(&self.0) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             read => read.with_context(|| io_context("read", &self.0))?,
@@ -118,7 +117,7 @@ impl DataDir {
             }
         }
         match votes.into_iter().max_by_key(|&(_, count)| count) {
-            Some(((lab, servers), _)) => Ok(Some((lab, Shape { servers, groups }))),
+            Some(((lab, group_size), _)) => Ok(Some((lab, ClusterSize { group_size, groups }))),
             None if was_used => bail!(
                 "{} has lost all its journals: put them back, or restore a backup",
                 self.0.display()
@@ -127,22 +126,22 @@ impl DataDir {
         }
     }
 
-    /// Returns the stored shape. For a new directory, takes it from the options and stores it.
-    pub(crate) fn load_or_init_shape(&self, lab: &Lab, options: &Options) -> Result<Shape> {
-        let shape = self.shape(lab, options)?.unwrap_or(Shape {
-            servers: options.servers.unwrap_or(3),
+    /// Returns the stored size. For a new directory, takes it from the options and stores it.
+    pub(crate) fn load_or_init_size(&self, lab: &Lab, options: &Options) -> Result<ClusterSize> {
+        let size = self.checked_size(lab, options)?.unwrap_or(ClusterSize {
+            group_size: options.servers.unwrap_or(3),
             groups: lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3)),
         });
         if !self.0.join("cluster").exists() {
-            self.write_shape(lab, shape)?;
+            self.write_size(lab, size)?;
         }
-        Ok(shape)
+        Ok(size)
     }
 
-    /// Locks a directory that no cluster has used, and stores `shape` in it.
-    pub(crate) fn lock_new(&self, lab: &Lab, shape: Shape) -> Result<File> {
-        match (self.try_lock()?, self.read_shape()) {
-            (Some(lock), Ok(None)) => self.write_shape(lab, shape).map(|()| lock),
+    /// Locks a directory that no cluster has used, and stores `size` in it.
+    pub(crate) fn init_and_lock(&self, lab: &Lab, size: ClusterSize) -> Result<File> {
+        match (self.try_lock()?, self.read_size()) {
+            (Some(lock), Ok(None)) => self.write_size(lab, size).map(|()| lock),
             _ => bail!(
                 "{} already has a cluster: move it aside, or choose another folder with --data",
                 self.0.display()
@@ -150,7 +149,8 @@ impl DataDir {
         }
     }
 
-    fn write_shape(&self, lab: &Lab, Shape { servers, groups }: Shape) -> Result<()> {
+    fn write_size(&self, lab: &Lab, size: ClusterSize) -> Result<()> {
+        let ClusterSize { group_size: servers, groups } = size;
         let text = format!("cluster 1: {}, {servers} servers, {groups} groups\n", lab.name);
         self.write("cluster", &text)
     }
@@ -176,9 +176,9 @@ impl DataDir {
     }
 }
 
-fn parse_shape(text: &str) -> Option<(&str, Shape)> {
+fn parse_size(text: &str) -> Option<(&str, ClusterSize)> {
     let (lab, rest) = text.trim().strip_prefix("cluster 1: ")?.split_once(", ")?;
     let (servers, groups) = rest.strip_suffix(" groups")?.split_once(" servers, ")?;
     let servers = servers.parse().ok().filter(|&servers| servers > 0)?;
-    Some((lab, Shape { servers, groups: groups.parse().ok()? }))
+    Some((lab, ClusterSize { group_size: servers, groups: groups.parse().ok()? }))
 }

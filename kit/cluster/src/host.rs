@@ -24,7 +24,7 @@ pub(crate) enum Host {
 #[derive(Debug)]
 pub(crate) struct HostName {
     text: String,
-    look_up: fn(&str) -> Option<Address>,
+    resolver: fn(&str) -> Option<Address>,
     /// The last resolved address, which keeps the cluster working while DNS is down.
     cached: Mutex<Option<Address>>,
 }
@@ -47,10 +47,10 @@ impl Host {
         }
     }
 
-    pub(crate) fn named(text: &str, look_up: fn(&str) -> Option<Address>) -> Self {
+    pub(crate) fn named(text: &str, resolver: fn(&str) -> Option<Address>) -> Self {
         Host::Named(Arc::new(HostName {
             text: format!("tcp:{text}"),
-            look_up,
+            resolver,
             cached: Mutex::new(None),
         }))
     }
@@ -68,7 +68,7 @@ impl Host {
         let (done, finished) = channel::bounded(1);
         let shared = Arc::clone(name);
         thread::go("lookup", move || {
-            if let Some(address) = (shared.look_up)(&shared.text) {
+            if let Some(address) = (shared.resolver)(&shared.text) {
                 *shared.cached.lock() = Some(address);
             }
             let _ = done.send(());

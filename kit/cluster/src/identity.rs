@@ -1,4 +1,4 @@
-//! Keeps a node out of its cluster unless it has its own disk.
+//! Prevents a node with a lost, stale or foreign disk from rejoining its cluster.
 //!
 //! Raft is safe only if a server remembers its votes and acknowledged entries. A node with an
 //! empty, foreign or stale disk has forgotten them, and Raft cannot detect that. So, as in etcd,
@@ -35,18 +35,18 @@ pub(crate) struct Identity {
     member: Mutex<Member>,
     conflict: Condvar,
     /// The peers that did not reply to the last roster exchange.
-    unreachable: RwLock<Vec<usize>>,
+    unreachable_peers: RwLock<Vec<usize>>,
 }
 
 impl Identity {
-    /// Opens the disk of a node. Ends the process if it is the wrong one.
+    /// Opens a node's disk. Exits the process if it is the wrong disk.
     pub(crate) fn open(node_dir: NodeDir) -> Result<(Arc<Self>, Persister)> {
         let (stamp, disk, persister) = node_dir.open()?;
         let group = node_dir.layout.members(node_dir.layout.group_of(node_dir.node));
         let member = Mutex::new(Member::new(node_dir.node, group, stamp));
         let conflict = Condvar::default();
         let identity =
-            Identity { node_dir, disk, member, conflict, unreachable: RwLock::default() };
+            Identity { node_dir, disk, member, conflict, unreachable_peers: RwLock::default() };
         Ok((Arc::new(identity), persister))
     }
 
@@ -77,12 +77,12 @@ impl Identity {
 
     pub(crate) fn confirmed_digest(&self) -> Option<u64> {
         let member = self.member.lock();
-        member.is_confirmed().then(|| member.stamp.roster.digest())
+        member.majority_has_replied().then(|| member.stamp.roster.digest())
     }
 
     /// Returns the peers without which this node cannot join.
     pub(crate) fn awaited_peers(&self) -> Vec<usize> {
-        if self.stamp().has_joined() { Vec::new() } else { self.unreachable.read().clone() }
+        if self.stamp().has_joined() { Vec::new() } else { self.unreachable_peers.read().clone() }
     }
 
     /// Merges a peer's roster into ours, or returns the conflict between them.

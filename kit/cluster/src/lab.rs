@@ -8,7 +8,7 @@ use labrt::storage::Persister;
 
 /// A key/value lab.
 pub struct Lab {
-    /// The name of the lab. A folder with data belongs to one lab.
+    /// The lab's name. A data directory belongs to one lab.
     pub name: &'static str,
     /// Whether keys have versions. Such a lab has no append.
     pub has_versions: bool,
@@ -28,7 +28,7 @@ pub struct Sharding {
     pub clerk: fn(Ends) -> Box<dyn Controller>,
 }
 
-/// Returns an end to the server with this name.
+/// Returns an RPC endpoint for the named server.
 pub type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
 
 /// The RPC endpoints of a cluster's servers.
@@ -98,7 +98,7 @@ macro_rules! clerk {
     }};
 }
 
-/// Executes an operation on a key, however long that takes.
+/// Executes an operation on a key, without a timeout.
 pub type Clerk = Box<dyn Fn(&str, &Request) -> Reply + Send>;
 
 /// An operation on a key. In a lab without versions, each version is 0.
@@ -115,7 +115,7 @@ pub enum Request {
 /// The result of an operation. Only a lab with versions has the last three.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reply {
-    /// The value and the version that a get has read.
+    /// The value and version that a get read.
     Value(String, u64),
     /// The write has taken effect.
     Done,
@@ -128,13 +128,13 @@ pub enum Reply {
 }
 
 impl Reply {
-    /// Returns the version that a get has read. A missing key has version 0.
+    /// Returns the version that a get read. A missing key has version 0.
     pub(crate) fn version(&self) -> u64 {
         if let Reply::Value(_, version) = self { *version } else { 0 }
     }
 }
 
-/// A clerk of the controller.
+/// A client of the shard controller.
 pub trait Controller {
     /// Adds groups, with the names of their servers.
     fn join(&self, groups: &BTreeMap<u64, Vec<String>>);
@@ -144,7 +144,7 @@ pub trait Controller {
     fn config(&self) -> Config;
 }
 
-/// A configuration of the controller.
+/// An assignment of shards to groups.
 #[derive(Debug)]
 pub struct Config {
     /// Its number.

@@ -7,7 +7,7 @@ use std::ops::Range;
 use anyhow::{Context, Error, Result, bail};
 use labrpc_socket::Address;
 
-use crate::data_dir::Shape;
+use crate::data_dir::ClusterSize;
 use crate::host::Host;
 use crate::lab::Lab;
 use crate::options::{Options, TOKEN_VAR};
@@ -17,8 +17,7 @@ use crate::options::{Options, TOKEN_VAR};
 #[derive(Clone)]
 pub(crate) struct Layout {
     pub(crate) lab: &'static Lab,
-    /// The number of servers in each group.
-    pub(crate) servers: usize,
+    pub(crate) group_size: usize,
     pub(crate) addresses: Vec<Host>,
     pub(crate) token: Option<String>,
 }
@@ -50,7 +49,7 @@ impl Layout {
         let token = std::env::var(TOKEN_VAR).ok().filter(|token| !token.is_empty());
         let mut seen = BTreeSet::new();
         for host in &addresses {
-            // A node without an address counts as down.
+            // A host name that does not resolve is not an error: the node is just down.
             let mut text = host.to_string();
             if let Ok(address) = host.resolve() {
                 require_token(&address, token.as_deref()).map_err(Error::msg)?;
@@ -60,15 +59,15 @@ impl Layout {
                 bail!("--peers has {text} twice");
             }
         }
-        Ok(Layout { lab, servers, addresses, token })
+        Ok(Layout { lab, group_size: servers, addresses, token })
     }
 
     /// Returns a layout for naming nodes only. Its addresses are placeholders with port 0.
-    pub(crate) fn without_addresses(lab: &'static Lab, shape: Shape) -> Self {
-        let servers = usize::from(shape.servers);
+    pub(crate) fn without_addresses(lab: &'static Lab, size: ClusterSize) -> Self {
+        let servers = usize::from(size.group_size);
         let placeholder = Host::Fixed(Address::Tcp((Ipv4Addr::LOCALHOST, 0).into()));
-        let addresses = vec![placeholder; servers * (1 + usize::from(shape.groups))];
-        Layout { lab, servers, addresses, token: None }
+        let addresses = vec![placeholder; servers * (1 + usize::from(size.groups))];
+        Layout { lab, group_size: servers, addresses, token: None }
     }
 
     pub(crate) fn nodes(&self) -> Range<usize> {
@@ -76,20 +75,20 @@ impl Layout {
     }
 
     pub(crate) fn groups(&self) -> Range<usize> {
-        0..self.addresses.len() / self.servers
+        0..self.addresses.len() / self.group_size
     }
 
     pub(crate) fn group_of(&self, node: usize) -> usize {
-        node / self.servers
+        node / self.group_size
     }
 
     pub(crate) fn members(&self, group: usize) -> Range<usize> {
-        group * self.servers..(group + 1) * self.servers
+        group * self.group_size..(group + 1) * self.group_size
     }
 
     /// Returns whether these nodes include a majority of a group.
     pub(crate) fn is_majority(&self, group: usize, nodes: &[usize]) -> bool {
-        2 * self.members(group).filter(|member| nodes.contains(member)).count() > self.servers
+        2 * self.members(group).filter(|member| nodes.contains(member)).count() > self.group_size
     }
 
     pub(crate) fn group_name(&self, group: usize) -> String {
@@ -100,12 +99,14 @@ impl Layout {
         }
     }
 
-    /// Returns the name of a node, which is also that of its folder. The controller stores
-    /// these names, so the addresses may change between two starts.
+    /// Returns a node's name, which also names its folder. The controller stores these names, so
+    /// addresses may change across restarts.
     pub(crate) fn name(&self, node: usize) -> String {
         match self.lab.sharding {
             None => format!("s{node}"),
-            Some(_) => format!("{}-{}", self.group_name(self.group_of(node)), node % self.servers),
+            Some(_) => {
+                format!("{}-{}", self.group_name(self.group_of(node)), node % self.group_size)
+            }
         }
     }
 
@@ -114,19 +115,19 @@ impl Layout {
     }
 
     pub(crate) fn identity(&self, node: usize) -> String {
-        identity(self.lab.name, &self.name(node), self.servers)
+        identity(self.lab.name, &self.name(node), self.group_size)
     }
 
     /// Returns the node with this name or, in a lab without shards, with this number.
-    pub(crate) fn node(&self, word: &str) -> Result<usize> {
+    pub(crate) fn find_node(&self, word: &str) -> Result<usize> {
         let matches = |name: String| name == word.to_lowercase() || name == format!("s{word}");
         self.nodes().find(|&node| matches(self.name(node))).with_context(|| {
             format!("there is no node {word}: the nodes are {}", self.names(self.nodes()).join(" "))
         })
     }
 
-    /// Returns the group that stores keys and has this name or number.
-    pub(crate) fn group(&self, word: &str) -> Result<usize> {
+    /// Looks up a replica group by name or number. Does not match the controller.
+    pub(crate) fn find_group(&self, word: &str) -> Result<usize> {
         let number = word.strip_prefix('g').unwrap_or(word).parse().ok();
         number.filter(|group| (1..self.groups().end).contains(group)).with_context(|| {
             format!("there is no group {word}: the groups are g1 to g{}", self.groups().end - 1)
@@ -142,7 +143,7 @@ impl Layout {
             _ => match (group(word), word.strip_suffix("-leader").and_then(group)) {
                 (Some(group), _) => Ok(NodeSelector::Nodes(self.members(group))),
                 (_, Some(group)) => Ok(NodeSelector::Leader(group)),
-                _ => self.node(word).map(|node| NodeSelector::Nodes(node..node + 1)),
+                _ => self.find_node(word).map(|node| NodeSelector::Nodes(node..node + 1)),
             },
         }
     }
@@ -160,7 +161,7 @@ pub(crate) fn parse_identity(text: &str) -> Option<(String, u8)> {
     Some((lab.to_owned(), servers.parse().ok()?))
 }
 
-/// Returns the group in the name of a node that holds shards.
+/// Extracts the group number from a node name such as `g1-0`.
 pub(crate) fn parse_group(name: &str) -> Option<u8> {
     let (group, server) = name.strip_prefix('g')?.split_once('-')?;
     server.parse::<u8>().and(group.parse()).ok()

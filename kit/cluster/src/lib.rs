@@ -58,8 +58,7 @@ pub use lab::{
 };
 pub use labrpc_socket::Address;
 
-/// Runs the program. Its exit status is 0 after success, 1 if a command has failed, and 2 if the
-/// command line is wrong.
+/// Runs the command line. Returns 0 on success, 1 if a command failed, and 2 on a usage error.
 pub fn main(lab: &'static Lab) -> ExitCode {
     labrpc::logging::init();
     let mut words = std::env::args_os();

@@ -35,12 +35,11 @@ const SELF_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
 
 struct Node {
     number: usize,
-    label: String,
+    full_name: String,
     identity: Arc<Identity>,
     disk: Arc<Disk>,
     persister: Arc<Persister>,
-    /// The nodes on one side of the partition.
-    side: RwLock<Vec<usize>>,
+    partition_side: RwLock<Vec<usize>>,
     /// `None` while the server starts. It may already call its peers then.
     server: RwLock<Option<Arc<RunningServer>>>,
 }
@@ -58,11 +57,13 @@ pub(crate) fn start(
     side: Vec<usize>,
 ) -> Result<Serving> {
     let NodeDir { ref layout, node: number, .. } = identity.node_dir;
-    let label = layout.identity(number);
+    let full_name = layout.identity(number);
     let disk = Arc::clone(&identity.disk);
     let identity = Arc::clone(identity);
-    let (persister, side, server) = (Arc::new(persister), RwLock::new(side), RwLock::new(None));
-    let node = Arc::new(Node { number, label, identity, disk, persister, side, server });
+    let (persister, partition_side, server) =
+        (Arc::new(persister), RwLock::new(side), RwLock::new(None));
+    let node =
+        Arc::new(Node { number, full_name, identity, disk, persister, partition_side, server });
 
     let address =
         layout.addresses[number].resolve_within(SELF_LOOKUP_TIMEOUT).map_err(Error::msg)?;
@@ -80,15 +81,15 @@ pub(crate) fn start(
     thread::go("survey", move || RosterExchange::new(&watched).watch());
 
     let group = layout.group_of(number);
-    let caller = Caller::node(layout, Arc::clone(&node.identity));
+    let caller = Caller::for_node(layout, Arc::clone(&node.identity));
     let max_raft_state = max_raft_state.unwrap_or(DEFAULT_MAX_RAFT_STATE) as usize;
     let setup = Setup {
-        peers: layout.members(group).map(|peer| caller.end(peer)).collect(),
-        me: number % layout.servers,
+        peers: layout.members(group).map(|peer| caller.client_end(peer)).collect(),
+        me: number % layout.group_size,
         persister: Arc::clone(&node.persister),
         max_raft_state: Some(max_raft_state).filter(|&size| size > 0),
         gid: group as u64,
-        ends: caller.ends(layout),
+        ends: caller.client_ends(layout),
     };
     let controller = layout.lab.sharding.as_ref().filter(|_| group == 0);
     let server = controller.map_or(layout.lab.server, |controller| controller.server)(setup);
@@ -98,7 +99,7 @@ pub(crate) fn start(
     Ok(serving)
 }
 
-/// Makes a panic in any thread end the process. A server without one of its threads would hang.
+/// Makes a panic in any thread exit the process, since a server that lost a thread would hang.
 pub(crate) fn exit_on_panic() {
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = Backtrace::capture();
@@ -129,7 +130,7 @@ pub(crate) fn wait_forever() -> ! {
     }
 }
 
-/// Waits until all earlier saves are on the disk. Every request and every reply passes here.
+/// Blocks until all earlier saves are durable. Called before sending any request or reply.
 pub(crate) fn sync(disk: &Disk) {
     disk.sync().unwrap_or_else(|error| fatal(&error.to_string()));
 }
@@ -161,7 +162,7 @@ impl Connection {
             Sender::Clerk(_) => None,
         };
         let is_cut_off =
-            || peer.is_some_and(|peer| separates(&node.side.read(), peer, node.number));
+            || peer.is_some_and(|peer| separates(&node.partition_side.read(), peer, node.number));
         let size = match &argument {
             Body::Whole(bytes) => bytes.len(),
             Body::Pieces { size, .. } => *size,
@@ -207,7 +208,7 @@ impl Connection {
 
 impl NodeService for Connection {
     fn identity(&self, (): ()) -> String {
-        format!("{VERSION}{}", self.node.label)
+        format!("{VERSION}{}", self.node.full_name)
     }
 
     fn meet(&self, roster: Roster) -> Stamp {
@@ -264,11 +265,11 @@ impl NodeService for Connection {
             syncs: node.disk.syncs(),
             heard: node.identity.replied_peers(),
             confirmed,
-            side: node.side.read().clone(),
+            side: node.partition_side.read().clone(),
         })
     }
 
     fn partition(&self, side: Vec<usize>) {
-        *self.node.side.write() = side;
+        *self.node.partition_side.write() = side;
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use crate::host::Host;
 use crate::protocol::MAX_KV_BYTES;
 
-/// The variable with the secret that all nodes and clients of a cluster share.
+/// The environment variable that holds the cluster's shared secret.
 pub(crate) const TOKEN_VAR: &str = "CLUSTER_TOKEN";
 
 /// Runs the servers of a lab as processes, with their data on the disk. Without a command, reads
@@ -92,7 +92,7 @@ pub(crate) enum Task {
 /// A line at the prompt.
 #[derive(Debug, Parser)]
 #[command(multicall = true, about = None, help_template = "{all-args}")]
-pub(crate) enum Line {
+pub(crate) enum PromptLine {
     #[command(flatten)]
     Run(Command),
     /// Wait.

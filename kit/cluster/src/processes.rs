@@ -54,12 +54,12 @@ impl Processes {
     pub(crate) fn kill(&mut self, nodes: &[usize]) {
         let mut children: Vec<_> =
             nodes.iter().filter_map(|&it| self.children[it].take()).collect();
-        // These calls fail only for a process that has ended.
+        // These calls fail only if the process has already exited.
         children.iter_mut().for_each(|child| _ = child.kill());
         children.iter_mut().for_each(|child| _ = child.wait());
     }
 
-    /// Kills nodes if they run, and starts them. Does not wait until they are ready.
+    /// Starts nodes, first killing any that are running. Does not wait until they are ready.
     pub(crate) fn restart(&mut self, nodes: &[usize]) -> Result<()> {
         self.kill(nodes);
         let peers: Vec<_> = self.layout.addresses.iter().map(ToString::to_string).collect();
@@ -73,7 +73,7 @@ impl Processes {
                 "--peers",
                 &peers.join(","),
             ]);
-            command.arg(format!("--servers={}", self.layout.servers));
+            command.arg(format!("--servers={}", self.layout.group_size));
             command.args(self.max_raft_state.map(|size| format!("--max-raft-state={size}")));
             command.args(self.partition_side.iter().map(|node| format!("--side={node}")));
             command.envs(self.layout.token.iter().map(|token| (TOKEN_VAR, token)));
@@ -88,7 +88,7 @@ impl Processes {
     }
 
     /// Returns the cause if the node's process exited without a `kill` command.
-    pub(crate) fn failure(&mut self, node: usize) -> Option<String> {
+    pub(crate) fn crash_reason(&mut self, node: usize) -> Option<String> {
         let status = self.exit_status(node)?;
         let name = self.layout.name(node);
         let reason = exit_reason(status, &self.data_dir.log_path(&name));

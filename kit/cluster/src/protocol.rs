@@ -35,18 +35,17 @@ labrpc::service! {
         fn export(()) -> (Stamp, Body);
         /// Uploads the next chunk of the request with this ID.
         fn push((Sender, u64, Bytes)) -> ();
-        /// Runs a handler of the lab.
+        /// Invokes one of the lab's RPC handlers.
         fn call(Call) -> Answer;
         /// Downloads a chunk of a reply, given the reply's ID and an offset.
         fn pull((u64, usize)) -> Option<Bytes>;
-        /// While the server starts, returns the peers that it waits for.
+        /// Returns the node's status or, during startup, the peers that it is waiting for.
         fn status(()) -> Result<Status, Vec<usize>>;
         /// Separates these nodes from all others, replacing any earlier partition.
         fn partition(Vec<usize>) -> ();
     }
 }
 
-/// Who sends a request.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub(crate) enum Sender {
     Node(Credentials),
@@ -62,7 +61,7 @@ impl Sender {
     }
 }
 
-/// A request of the lab.
+/// A tunnelled request from lab code.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Call {
     pub(crate) from: Sender,
@@ -103,7 +102,7 @@ pub(crate) struct Status {
     pub(crate) raft_state: usize,
     pub(crate) snapshot: usize,
     pub(crate) syncs: u64,
-    /// The peers that have replied to the server since its start.
+    /// The peers that have replied since the server booted.
     pub(crate) heard: BTreeSet<usize>,
     /// The digest of the roster, if a majority had replied under it before `is_leader` was read.
     pub(crate) confirmed: Option<u64>,

@@ -11,13 +11,12 @@ use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use labdisk::Disk;
 
-use crate::data_dir::{DataDir, Shape};
+use crate::data_dir::{ClusterSize, DataDir};
 use crate::identity::{self, Conflict, NodeDir, Roster, Stamp};
 use crate::lab::Lab;
 use crate::layout::{Layout, parse_identity};
 use crate::options::Options;
 
-/// A disk of the old cluster.
 struct OldDisk<'a> {
     folder: &'a Path,
     owner: String,
@@ -34,9 +33,9 @@ impl OldDisk<'_> {
         if self.roster.size() > 0 {
             return self.roster.size() / usize::from(self.servers);
         }
-        let stored_groups = match DataDir(self.folder.join("..")).read_shape() {
-            Ok(Some((found, shape))) if found == lab.name && shape.servers == self.servers => {
-                shape.groups
+        let stored_groups = match DataDir(self.folder.join("..")).read_size() {
+            Ok(Some((found, size))) if found == lab.name && size.group_size == self.servers => {
+                size.groups
             }
             _ => 0,
         };
@@ -47,12 +46,12 @@ impl OldDisk<'_> {
 /// Writes the folders of all nodes, and returns a report for the operator.
 pub(crate) fn run(lab: &'static Lab, options: &Options, folders: &[PathBuf]) -> Result<String> {
     let sources: Vec<_> = folders.iter().map(|it| read_disk(lab, it)).collect::<Result<_>>()?;
-    let shape = infer_shape(lab, options, &sources)?;
-    let layout = Layout::without_addresses(lab, shape);
-    let sources = by_group(&layout, &sources)?;
+    let size = infer_size(lab, options, &sources)?;
+    let layout = Layout::without_addresses(lab, size);
+    let sources = sources_by_group(&layout, &sources)?;
 
     let dir = DataDir::new(lab, options);
-    let _lock = dir.lock_new(lab, shape)?;
+    let _lock = dir.init_and_lock(lab, size)?;
     let disks: Vec<u64> = layout.nodes().map(|_| identity::random_id()).collect::<Result<_>>()?;
     for node in layout.nodes() {
         let state = &sources[&layout.group_of(node)].state;
@@ -74,7 +73,7 @@ pub(crate) fn run(lab: &'static Lab, options: &Options, folders: &[PathBuf]) -> 
             text += &format!(
                 "these disks do not record the number of groups, so {} is a guess: if the old \
                  cluster had more, recover again with a folder of each\n",
-                shape.groups
+                size.groups
             );
         }
     }
@@ -101,12 +100,14 @@ fn read_disk<'a>(lab: &Lab, folder: &'a Path) -> Result<OldDisk<'a>> {
     Ok(OldDisk { folder, owner, servers, roster, state })
 }
 
-/// Returns the shape of the old cluster. Its disks may be of different ages.
-fn infer_shape(lab: &Lab, options: &Options, sources: &[OldDisk]) -> Result<Shape> {
+/// Returns the size of the old cluster, whose disks may date from different times.
+fn infer_size(lab: &Lab, options: &Options, sources: &[OldDisk]) -> Result<ClusterSize> {
     let OldDisk { folder: first, servers, ref roster, .. } = sources[0];
     let mut groups = sources.len().max(2);
     for source in sources {
-        if source.servers != servers || roster.union(&source.roster) == Err(Conflict::Foreign) {
+        if source.servers != servers
+            || roster.union(&source.roster) == Err(Conflict::ForeignCluster)
+        {
             bail!("{} is from another cluster than {}", source.folder.display(), first.display());
         }
         groups = groups.max(source.group_count(lab, options));
@@ -119,11 +120,10 @@ fn infer_shape(lab: &Lab, options: &Options, sources: &[OldDisk]) -> Result<Shap
     {
         bail!("the new cluster must have the {nodes} nodes of the old one, in groups of {servers}");
     }
-    Ok(Shape { servers, groups })
+    Ok(ClusterSize { group_size: servers, groups })
 }
 
-/// Returns the source of each group.
-fn by_group<'a>(
+fn sources_by_group<'a>(
     layout: &Layout,
     sources: &'a [OldDisk],
 ) -> Result<BTreeMap<usize, &'a OldDisk<'a>>> {

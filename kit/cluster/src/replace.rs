@@ -8,7 +8,7 @@ use anyhow::{Context, Error, Result, bail};
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 
-use crate::client::Link;
+use crate::client::NodeLink;
 use crate::cluster::{Cluster, POLL_INTERVAL};
 use crate::identity::{self, NodeDir, RECOVERY_HINT, Roster};
 
@@ -22,11 +22,12 @@ pub(crate) fn run(cluster: &Cluster, node: usize, timeout: Duration) -> Result<S
     let unreachable = prepare_peers(cluster, node, timeout)?;
     let disk = identity::random_id()?;
     let leader = retire_old_disk(cluster, node, disk, timeout)?;
-    let link = Link::to_node(layout, leader);
+    let link = NodeLink::to_node(layout, leader);
     let (stamp, body) = link.rpc(timeout, |it| it.export(&())).map_err(Error::msg)?;
-    let state = link.receive(body, timeout).context("the leader has stopped during the copy")?;
+    let state =
+        link.fetch_reply(body, timeout).context("the leader has stopped during the copy")?;
     let stamp =
-        stamp.for_copy(node, disk).context("another `replace` has interfered: try again")?;
+        stamp.for_replacement(node, disk).context("another `replace` has interfered: try again")?;
     NodeDir::new(layout, node, &cluster.data_dir).import_state(&stamp, &state)?;
     let copied = format!("{name} has a copy of the data of {}", layout.name(leader));
     if cluster.processes().is_ok() {
@@ -98,6 +99,6 @@ fn sync_roster(
     roster: &Roster,
     timeout: Duration,
 ) -> Result<Roster> {
-    let stamp = Link::to_node(&cluster.layout, node).rpc(timeout, |it| it.meet(roster));
+    let stamp = NodeLink::to_node(&cluster.layout, node).rpc(timeout, |it| it.meet(roster));
     Ok(stamp.map_err(Error::msg)?.roster)
 }

@@ -1,4 +1,4 @@
-//! Reads commands, and finds or starts the cluster that runs them.
+//! The `lab cluster` shell: reads commands, and runs them on an existing or new cluster.
 
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, IsTerminal};
@@ -15,22 +15,20 @@ use crate::data_dir::DataDir;
 use crate::identity::{Identity, NodeDir};
 use crate::lab::Lab;
 use crate::layout::Layout;
-use crate::options::{Command, Line, Options, Task};
+use crate::options::{Command, Options, PromptLine, Task};
 use crate::supervisor::{self, ControlClient, Supervisor};
 use crate::{client, escape_args, node, platform, processes, recover};
 
-/// Where commands are executed.
-enum Target {
+enum CommandTarget {
     InProcess(Arc<Cluster>),
     /// The supervisor in another process.
     Remote(ControlClient),
 }
 
-/// The state of a data directory.
 enum DirState {
     Running(ControlClient),
     /// No cluster is running, and this process holds the lock.
-    Free(File),
+    Idle(File),
 }
 
 /// Executes the parsed command line.
@@ -41,7 +39,7 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
     }
     if let Some(Task::Node { name, supervised, no_advice, side }) = &options.task {
         let layout = Layout::from_peers(lab, &options)?;
-        let number = layout.node(name)?;
+        let number = layout.find_node(name)?;
         if *supervised {
             thread::go("supervised", || {
                 let _ = io::copy(&mut io::stdin(), &mut io::sink());
@@ -50,7 +48,7 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
         }
         node::exit_on_panic();
         let mut node_dir = NodeDir::new(&layout, number, &dir);
-        node_dir.prints_hint = !no_advice;
+        node_dir.prints_repair_hint = !no_advice;
         let (identity, persister) = Identity::open(node_dir)?;
         let serving = node::start(&identity, persister, options.max_raft_state, side.clone())?;
         printing::error_line!("{} serves at {}", layout.identity(number), serving.address());
@@ -61,13 +59,13 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
     }
     let target = if options.peers.is_empty() {
         match lock_or_connect(lab, &options, &dir)? {
-            DirState::Running(supervisor) => Target::Remote(supervisor),
-            DirState::Free(lock) => return run_in_idle_dir(lab, &options, lock),
+            DirState::Running(supervisor) => CommandTarget::Remote(supervisor),
+            DirState::Idle(lock) => return run_in_idle_dir(lab, &options, lock),
         }
     } else {
         let layout = Layout::from_peers(lab, &options)?;
         client::check_token(&layout)?;
-        Target::InProcess(Arc::new(Cluster::new(layout, dir.clone(), None)))
+        CommandTarget::InProcess(Arc::new(Cluster::new(layout, dir.clone(), None)))
     };
     match options.task {
         None => read_commands(lab, &target, timeout),
@@ -85,9 +83,9 @@ fn lock_or_connect(lab: &Lab, options: &Options, dir: &DataDir) -> Result<DirSta
     let started = Instant::now();
     loop {
         if let Some(lock) = dir.try_lock()? {
-            return Ok(DirState::Free(lock));
+            return Ok(DirState::Idle(lock));
         } else if let Some(supervisor) = supervisor::connect(dir) {
-            dir.shape(lab, options)?;
+            dir.checked_size(lab, options)?;
             if options.max_raft_state.is_some() {
                 bail!("the cluster runs: stop it to change --max-raft-state");
             }
@@ -116,14 +114,14 @@ fn run_in_idle_dir(lab: &'static Lab, options: &Options, lock: File) -> Result<(
         )) => bail!("no cluster runs in {}: begin with `start`", dir.0.display()),
         Some(Task::Run(command)) => {
             let supervisor = Supervisor::start(lab, options, lock)?;
-            Target::InProcess(Arc::clone(&supervisor.cluster)).run(command.clone(), timeout)
+            CommandTarget::InProcess(Arc::clone(&supervisor.cluster)).run(command.clone(), timeout)
         }
         task => {
             let mut supervisor = Supervisor::start(lab, options, lock)?;
             let (end, ended) = channel::unbounded();
             supervisor.serve(end.clone())?;
             if task.is_none() {
-                let target = Target::InProcess(Arc::clone(&supervisor.cluster));
+                let target = CommandTarget::InProcess(Arc::clone(&supervisor.cluster));
                 thread::go("shell", move || {
                     let read = labrt::catch_panic(|| read_commands(lab, &target, timeout));
                     let _ = end.send(read.map_err(Error::msg).and_then(|result| result));
@@ -136,7 +134,7 @@ fn run_in_idle_dir(lab: &'static Lab, options: &Options, lock: File) -> Result<(
 
 fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
     let dir = DataDir::new(lab, options);
-    dir.load_or_init_shape(lab, options)?;
+    dir.load_or_init_size(lab, options)?;
     let log = dir.log_path("supervisor");
     labdisk::create_file(&log)?;
     drop(lock);
@@ -145,9 +143,9 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
     command.args(options.max_raft_state.map(|size| format!("--max-raft-state={size}")));
     platform::detach(command.stdin(Stdio::null()));
     let mut child = processes::spawn(&mut command, &dir, "supervisor")?;
-    // The supervisor has time limits of its own.
+    // No timeout is needed here, because the supervisor's startup has its own.
     while supervisor::connect(&dir).is_none() {
-        // It ends without an error if another `start` was quicker.
+        // The child exits successfully if a concurrent `start` won the race.
         if let Ok(Some(status)) = child.try_wait()
             && supervisor::connect(&dir).is_none()
         {
@@ -155,19 +153,19 @@ fn start_in_background(lab: &Lab, options: &Options, lock: File) -> Result<()> {
         }
         thread::sleep(POLL_INTERVAL);
     }
-    // Its warnings name the nodes that have not started.
+    // Forward its warnings about nodes that failed to start.
     printing::to_stderr(fs::read(&log).unwrap_or_default());
     printing::to_stdout(format!("{} runs in {}, until `stop`\n", lab.name, dir.0.display()))
         .map_err(Error::msg)
 }
 
-impl Target {
+impl CommandTarget {
     /// Runs a command, and prints its output.
     fn run(&self, command: Command, timeout: Duration) -> Result<()> {
         command.check_size()?;
         printing::to_stdout(match self {
-            Target::InProcess(cluster) => cluster.run(command, timeout)?,
-            Target::Remote(control) => control
+            CommandTarget::InProcess(cluster) => cluster.run(command, timeout)?,
+            CommandTarget::Remote(control) => control
                 .run(&(command, timeout))
                 .context("the cluster has stopped")?
                 .map_err(Error::msg)?,
@@ -177,7 +175,7 @@ impl Target {
 }
 
 /// Executes each line of stdin. An error aborts a script, but not an interactive session.
-fn read_commands(lab: &Lab, target: &Target, timeout: Duration) -> Result<()> {
+fn read_commands(lab: &Lab, target: &CommandTarget, timeout: Duration) -> Result<()> {
     let is_prompt = io::stdin().is_terminal();
     if is_prompt {
         printing::error_line!(
@@ -209,7 +207,7 @@ fn read_commands(lab: &Lab, target: &Target, timeout: Duration) -> Result<()> {
 }
 
 /// Runs a line, and returns whether to read another one.
-fn run_line(line: &str, target: &Target, timeout: Duration) -> Result<bool> {
+fn run_line(line: &str, target: &CommandTarget, timeout: Duration) -> Result<bool> {
     let line = line.trim_start_matches('\u{feff}').trim_end_matches(['\r', '\n']);
     if line.contains(['\0', '\r']) {
         bail!("a script must be text, with LF or CR LF after each line");
@@ -218,13 +216,14 @@ fn run_line(line: &str, target: &Target, timeout: Duration) -> Result<bool> {
     if words.is_empty() {
         return Ok(true);
     }
-    match Line::try_parse_from(escape_args::escape::<Line>(words.into_iter().map(Into::into))) {
-        Ok(Line::Run(Command::Stop)) => {
+    let words = escape_args::escape::<PromptLine>(words.into_iter().map(Into::into));
+    match PromptLine::try_parse_from(words) {
+        Ok(PromptLine::Run(Command::Stop)) => {
             return target.run(Command::Stop, timeout).map(|()| false);
         }
-        Ok(Line::Run(command)) => target.run(command, timeout)?,
-        Ok(Line::Sleep { seconds }) => thread::sleep(seconds),
-        Ok(Line::Quit) => return Ok(false),
+        Ok(PromptLine::Run(command)) => target.run(command, timeout)?,
+        Ok(PromptLine::Sleep { seconds }) => thread::sleep(seconds),
+        Ok(PromptLine::Quit) => return Ok(false),
         Err(error) if error.use_stderr() => bail!(arguments::one_line(&error)),
         Err(help) => printing::to_stdout(help.to_string()).map_err(Error::msg)?,
     }

@@ -1,4 +1,4 @@
-//! Starts the nodes of a cluster on this machine, and runs the commands of other shells.
+//! Starts a cluster's nodes on this machine, and serves commands from other terminals.
 
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
@@ -17,8 +17,7 @@ use crate::layout::Layout;
 use crate::options::{Command, Options};
 use crate::processes::Processes;
 
-/// The ports of the nodes. Systems use higher ports for outgoing connections, which could take
-/// the port of a node while it is down.
+/// Below the ephemeral ports, so no outgoing connection takes a node's port while it is down.
 const PORT_RANGE: (u64, u64) = (20_000, 32_000);
 
 labrpc::service! {
@@ -39,10 +38,10 @@ impl Supervisor {
     /// Starts the nodes of a locked directory. Succeeds if they can serve at least some keys.
     pub(crate) fn start(lab: &'static Lab, options: &Options, lock: File) -> Result<Self> {
         let dir = DataDir::new(lab, options);
-        let shape = dir.load_or_init_shape(lab, options)?;
-        let servers = usize::from(shape.servers);
-        let addresses = free_addresses(servers * (1 + usize::from(shape.groups)))?;
-        let layout = Layout { lab, servers, addresses, token: Some(new_token()?) };
+        let size = dir.load_or_init_size(lab, options)?;
+        let servers = usize::from(size.group_size);
+        let addresses = free_addresses(servers * (1 + usize::from(size.groups)))?;
+        let layout = Layout { lab, group_size: servers, addresses, token: Some(new_token()?) };
         let processes = Processes::new(&layout, &dir, options.max_raft_state)?;
         let cluster = Arc::new(Cluster::new(layout.clone(), dir, Some(processes)));
         let supervisor = Supervisor { cluster: Arc::clone(&cluster), serving: None, _lock: lock };
@@ -101,7 +100,7 @@ impl Drop for Supervisor {
     fn drop(&mut self) {
         self.cluster.data_dir.remove_address();
         let _ = self.cluster.run(Command::Stop, Duration::ZERO);
-        // The reply to `stop` may still be on its way.
+        // The reply to `stop` may still be in flight.
         self.serving.take().into_iter().for_each(|it| it.close(Duration::from_secs(1)));
     }
 }
@@ -117,14 +116,14 @@ impl ControlService for CommandHandler {
         let output = self.cluster.run(command, timeout);
         if stops {
             self.cluster.data_dir.remove_address();
-            // The send fails if the supervisor is already ending.
+            // The send fails if the supervisor is already shutting down.
             let _ = self.stopped.send(Ok(()));
         }
         output.map_err(|error| format!("{error:#}"))
     }
 }
 
-/// Connects to the supervisor of a folder, if it has one that serves.
+/// Connects to a data directory's supervisor, if one is listening.
 pub(crate) fn connect(dir: &DataDir) -> Option<ControlClient> {
     let (address, token) = dir.published_address()?;
     labrpc_socket::dial(&address, socket_options(token)).ok().map(ControlClient::new)

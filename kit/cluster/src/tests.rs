@@ -9,13 +9,13 @@ use labrt::sync::Mutex;
 use labrt::time::Duration;
 use tempfile::TempDir;
 
-use crate::bench::{Entry, check, format_stats};
-use crate::client::{Caller, Link};
-use crate::data_dir::{DataDir, Shape};
+use crate::bench::{CompletedOp, check, format_stats};
+use crate::client::{Caller, NodeLink};
+use crate::data_dir::{ClusterSize, DataDir};
 use crate::host::Host;
 use crate::identity::{Credentials, Identity, NodeDir};
 use crate::layout::{Layout, NodeSelector};
-use crate::options::{Command, Line, Options, Task};
+use crate::options::{Command, Options, PromptLine, Task};
 use crate::protocol::{Answer, Body, Call, Sender};
 use crate::{Lab, Reply, Request, Server, Setup, Sharding, escape_args, node};
 
@@ -41,7 +41,7 @@ fn echo_server(_: Setup) -> Server {
     }
 }
 
-const UNSHARDED: Lab = Lab {
+const UNSHARDED_LAB: Lab = Lab {
     name: "echo",
     has_versions: false,
     server: echo_server,
@@ -49,9 +49,9 @@ const UNSHARDED: Lab = Lab {
     sharding: None,
 };
 
-const SHARDED: Lab = Lab {
+const SHARDED_LAB: Lab = Lab {
     sharding: Some(Sharding { server: echo_server, clerk: |_| panic!("no test needs one") }),
-    ..UNSHARDED
+    ..UNSHARDED_LAB
 };
 
 fn options(line: &str) -> Options {
@@ -65,14 +65,14 @@ fn loopback_peers(count: u16) -> String {
 #[test]
 fn clap_accepts_the_definitions() {
     Options::command().debug_assert();
-    Line::command().debug_assert();
+    PromptLine::command().debug_assert();
 }
 
 #[test]
 fn selectors_resolve_to_nodes_groups_and_leaders() {
     let peers = options(&format!("--peers {}", loopback_peers(9)));
     let [plain, sharded] =
-        [&UNSHARDED, &SHARDED].map(|lab| Layout::from_peers(lab, &peers).unwrap());
+        [&UNSHARDED_LAB, &SHARDED_LAB].map(|lab| Layout::from_peers(lab, &peers).unwrap());
     for (layout, word, named) in [
         (&plain, "s2", NodeSelector::Nodes(2..3)),
         (&plain, "S2", NodeSelector::Nodes(2..3)),
@@ -92,14 +92,14 @@ fn selectors_resolve_to_nodes_groups_and_leaders() {
 #[test]
 fn wrong_lists_of_peers_are_refused() {
     for (lab, peers, error) in [
-        (&UNSHARDED, "127.0.0.1:1,127.0.0.1:1".to_owned(), "--peers has tcp:127.0.0.1:1 twice"),
+        (&UNSHARDED_LAB, "127.0.0.1:1,127.0.0.1:1".to_owned(), "--peers has tcp:127.0.0.1:1 twice"),
         // Only the text is checked. Nothing connects to this address.
         (
-            &UNSHARDED,
+            &UNSHARDED_LAB,
             "192.0.2.1:1".to_owned(),
             "tcp:192.0.2.1:1 is not loopback: set CLUSTER_TOKEN",
         ),
-        (&SHARDED, loopback_peers(7), "--peers has 7 addresses: give 3 for the controller"),
+        (&SHARDED_LAB, loopback_peers(7), "--peers has 7 addresses: give 3 for the controller"),
     ] {
         let found = Layout::from_peers(lab, &options(&format!("--peers {peers}"))).err().unwrap();
         assert!(found.to_string().starts_with(error), "{found}");
@@ -107,24 +107,24 @@ fn wrong_lists_of_peers_are_refused() {
 }
 
 #[test]
-fn a_folder_of_version_1_keeps_its_lab_and_its_shape() {
+fn version_1_data_dir_keeps_its_lab_and_size() {
     let folder = tempfile::tempdir().unwrap();
     let dir = DataDir(folder.path().to_owned());
     std::fs::write(dir.0.join("cluster"), "cluster 1: echo, 5 servers, 2 groups\n").unwrap();
     assert_eq!(
-        dir.load_or_init_shape(&SHARDED, &options("")).unwrap(),
-        Shape { servers: 5, groups: 2 }
+        dir.load_or_init_size(&SHARDED_LAB, &options("")).unwrap(),
+        ClusterSize { group_size: 5, groups: 2 }
     );
-    let error = |lab, line| dir.load_or_init_shape(lab, &options(line)).unwrap_err().to_string();
-    assert!(error(&SHARDED, "--servers 3").contains("has a cluster with --servers 5: "));
-    assert!(error(&Lab { name: "other", ..UNSHARDED }, "").contains("has the data of echo: "));
+    let error = |lab, line| dir.load_or_init_size(lab, &options(line)).unwrap_err().to_string();
+    assert!(error(&SHARDED_LAB, "--servers 3").contains("has a cluster with --servers 5: "));
+    assert!(error(&Lab { name: "other", ..UNSHARDED_LAB }, "").contains("has the data of echo: "));
 }
 
 /// Starts a node, and returns it with a layout that has its address.
 fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
     let addresses = vec![Host::Fixed("tcp:127.0.0.1:0".parse().unwrap())];
     let layout =
-        Layout { lab: &UNSHARDED, servers: 1, addresses, token: Some("secret".to_owned()) };
+        Layout { lab: &UNSHARDED_LAB, group_size: 1, addresses, token: Some("secret".to_owned()) };
     let dir = DataDir(folder.path().to_owned());
     let (identity, persister) = Identity::open(NodeDir::new(&layout, 0, &dir)).unwrap();
     let serving = node::start(&identity, persister, None, Vec::new()).unwrap();
@@ -132,17 +132,17 @@ fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
     (serving, Layout { addresses, ..layout }, identity)
 }
 
-/// Calls a node without the checks of a caller.
+/// Calls a node directly, bypassing the client-side checks.
 fn raw_call(layout: &Layout, from: Sender, argument: Body) -> Answer {
     let call = Call { from, method: "Echo.Echo".to_owned(), argument };
-    Link::to_node(layout, 0).rpc(Duration::from_secs(60), |node| node.call(&call)).unwrap()
+    NodeLink::to_node(layout, 0).rpc(Duration::from_secs(60), |node| node.call(&call)).unwrap()
 }
 
 #[test]
 fn requests_and_replies_of_nodes_may_be_longer_than_a_frame() {
     let folder = tempfile::tempdir().unwrap();
     let (_serving, layout, identity) = echo_node(&folder);
-    let peer = EchoClient::new(Caller::node(&layout, identity).end(0));
+    let peer = EchoClient::new(Caller::for_node(&layout, identity).client_end(0));
     let pattern: Vec<u8> = (0..251).collect();
     for size in [0, (1 << 20) - 8, (1 << 20) - 7, 17 << 20] {
         let bytes = Bytes::from(pattern.repeat(size / 251 + 1)).slice(..size);
@@ -173,15 +173,15 @@ fn an_unresolved_peer_is_down_and_may_return_at_a_new_address() {
     static DNS_RECORD: Mutex<Option<Address>> = Mutex::new(None);
     let mut options = options("--peers gamma:7000");
     options.peers = vec![Host::named("gamma:7000", |_| DNS_RECORD.lock().clone())];
-    let mut layout = Layout::from_peers(&UNSHARDED, &options).unwrap();
+    let mut layout = Layout::from_peers(&UNSHARDED_LAB, &options).unwrap();
     layout.token = Some("secret".to_owned());
-    let link = Link::to_node(&layout, 0);
+    let link = NodeLink::to_node(&layout, 0);
     let limit = Duration::from_secs(60);
     let error = link.rpc(limit, |node| node.identity(&())).unwrap_err();
     assert_eq!(error, "cannot find the address of tcp:gamma:7000");
     let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());
     let nodes = folders.each_ref().map(echo_node);
-    // The call to the old address fails at once, or runs into its time limit.
+    // The call to the old address fails immediately or times out.
     for ((serving, _, identity), wait) in nodes.iter().zip([limit, limit, Duration::ZERO]) {
         *DNS_RECORD.lock() = Some(serving.address().clone());
         layout.addresses[0].resolve_within(limit).unwrap();
@@ -198,7 +198,7 @@ fn a_peer_needs_a_host_and_a_port() {
 }
 
 #[test]
-fn both_sides_refuse_a_long_request_of_a_clerk() {
+fn client_and_node_reject_an_oversized_clerk_request() {
     let folder = tempfile::tempdir().unwrap();
     let (_serving, layout, _) = echo_node(&folder);
     let long = Bytes::from(vec![0; 2_000_000]);
@@ -206,7 +206,7 @@ fn both_sides_refuse_a_long_request_of_a_clerk() {
         let Answer::Mistake(text) = raw_call(&layout, Sender::Clerk(None), body) else { panic!() };
         assert_eq!(text, "a request of 2000000 bytes is longer than the limit of 1638400");
     }
-    let clerk = EchoClient::new(Caller::clerk(&layout).end(0));
+    let clerk = EchoClient::new(Caller::for_clerk(&layout).client_end(0));
     let panic = labrt::catch_panic(|| clerk.echo(&long)).unwrap_err();
     assert!(panic.contains("is longer than the limit of 1638400"), "{panic}");
 }
@@ -252,11 +252,11 @@ fn keys_and_values_may_begin_with_a_hyphen() {
 }
 
 /// Returns operations on one key. Each takes 1 ms, and begins 10 ms after the one before.
-fn sequential_history(operations: Vec<(Request, Reply)>) -> Vec<Entry> {
+fn sequential_history(operations: Vec<(Request, Reply)>) -> Vec<CompletedOp> {
     let entry = |(start, (request, reply))| {
-        let [call, ret] = [start, start + 1].map(Duration::from_millis);
-        let read = if let Reply::Value(value, _) = &reply { value.as_str() } else { "" }.into();
-        Entry { client: 0, key: 0, request, reply, read, call, ret }
+        let [start, end] = [start, start + 1].map(Duration::from_millis);
+        let value = if let Reply::Value(value, _) = &reply { value.as_str() } else { "" }.into();
+        CompletedOp { client: 0, key: 0, request, reply, value, start, end }
     };
     (0..).step_by(10).zip(operations).map(entry).collect()
 }
@@ -283,7 +283,7 @@ fn the_check_finds_a_lost_write() {
 #[test]
 fn stats_count_only_the_measured_operations() {
     let mut entries = sequential_history(vec![(Request::Get, Reply::NoKey); 12]);
-    entries[10].ret = Duration::from_millis(510);
+    entries[10].end = Duration::from_millis(510);
     let expected = "10 operations in 0.5 s: 20 per second\n\
                     latency: p50 1.0ms, p99 410.0ms; longest time without service: 419.0ms\n";
     assert_eq!(

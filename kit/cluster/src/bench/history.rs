@@ -17,16 +17,15 @@ const CHECKER_LIMITS: Limits =
 
 /// A completed operation. Its times are relative to the start of the benchmark.
 #[derive(Debug)]
-pub(crate) struct Entry {
+pub(crate) struct CompletedOp {
     pub(crate) client: usize,
     pub(crate) key: u32,
     pub(crate) request: Request,
-    /// The reply, without the value.
+    /// The reply. A get's result is moved to `value`.
     pub(crate) reply: Reply,
-    /// The value that a get has read.
-    pub(crate) read: Text,
-    pub(crate) call: Duration,
-    pub(crate) ret: Duration,
+    pub(crate) value: Text,
+    pub(crate) start: Duration,
+    pub(crate) end: Duration,
 }
 
 /// Returns a key's name. The digits are reversed, because the first byte determines the shard.
@@ -34,36 +33,36 @@ pub(super) fn key_name(key: u32) -> String {
     key.to_string().chars().rev().chain("-bench".chars()).collect()
 }
 
-impl Entry {
+impl CompletedOp {
     fn into_operation<I, O>(
         self,
         convert: impl FnOnce(Arc<str>, Request, Reply, Text) -> (I, O),
     ) -> Operation<I, O> {
         let (input, output) =
-            convert(key_name(self.key).into(), self.request, self.reply, self.read);
-        let [call, ret] = [self.call, self.ret].map(|time| time.as_nanos() as i64);
+            convert(key_name(self.key).into(), self.request, self.reply, self.value);
+        let [call, ret] = [self.start, self.end].map(|time| time.as_nanos() as i64);
         Operation { client: self.client, input, call, output, ret }
     }
 }
 
 /// Checks a history in which the first operation on each key is a put that runs alone. Returns
 /// a line with the verdict. If the history is not linearizable, writes it to `page`.
-pub(crate) fn check(mut entries: Vec<Entry>, has_versions: bool, page: &Path) -> Result<String> {
-    entries.sort_by_key(|entry| entry.call);
+pub(crate) fn check(mut ops: Vec<CompletedOp>, has_versions: bool, page: &Path) -> Result<String> {
+    ops.sort_by_key(|op| op.start);
     if !has_versions {
-        let history: Vec<_> = entries.into_iter().map(|it| it.into_operation(to_kv_op)).collect();
+        let history: Vec<_> = ops.into_iter().map(|it| it.into_operation(to_kv_op)).collect();
         return check_model(&ReadAwareKvModel::of(&history), &history, page);
     }
-    // The model begins without keys, so count the versions from the first put of each key.
+    // The model starts empty, so versions are relative to each key's first put.
     let mut first_versions = BTreeMap::new();
-    let convert = |entry: Entry| {
-        let version = if let Request::Put(_, version) = entry.request { version } else { 0 };
-        let first = *first_versions.entry(entry.key).or_insert(version);
-        entry.into_operation(|key, request, reply, read| {
+    let convert = |op: CompletedOp| {
+        let version = if let Request::Put(_, version) = op.request { version } else { 0 };
+        let first = *first_versions.entry(op.key).or_insert(version);
+        op.into_operation(|key, request, reply, read| {
             to_versioned_op(key, request, reply, read, first)
         })
     };
-    let history: Vec<_> = entries.into_iter().map(convert).collect();
+    let history: Vec<_> = ops.into_iter().map(convert).collect();
     check_model(&ReadAwareVersionedModel::of(&history), &history, page)
 }
 

@@ -4,11 +4,11 @@ use anyhow::{Error, Result};
 use labrt::thread;
 use labrt::time::Duration;
 
-use super::Monitor;
+use super::ProgressMonitor;
 
 /// Performs the kills that `--kills` requests, and returns a one-line summary.
-pub(super) fn run(monitor: &Monitor<'_>) -> Result<String> {
-    let (cluster, kills) = (monitor.cluster, monitor.run.load.kills);
+pub(super) fn run(monitor: &ProgressMonitor<'_>) -> Result<String> {
+    let (cluster, kills) = (monitor.cluster, monitor.shared.options.kills);
     let (layout, mut rng) = (&cluster.layout, labrt::rng());
     let pause =
         |max_ms: u64| thread::sleep(Duration::from_micros(labrt::rng().below(1000 * max_ms)));
@@ -30,7 +30,7 @@ pub(super) fn run(monitor: &Monitor<'_>) -> Result<String> {
         // A restart must not mask a node's own failure.
         layout
             .nodes()
-            .find_map(|node| cluster.failure(node))
+            .find_map(|node| cluster.crash_reason(node))
             .map_or(Ok(()), Err)
             .map_err(Error::msg)?;
         cluster.processes()?.kill(&nodes);

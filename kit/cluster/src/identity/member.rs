@@ -60,7 +60,7 @@ impl Stamp {
         Stamp { disk, starts: 0, roster: Roster::default() }
     }
 
-    /// Rule 6: returns the stamp of a node in a cluster that begins with these disks.
+    /// Rule 6: returns a node's stamp in a cluster bootstrapped from these disks.
     pub(crate) fn for_new_cluster(node: usize, disks: &[u64]) -> Self {
         let mut roster = Roster::with_size(disks.len());
         for (peer, &disk) in disks.iter().enumerate() {
@@ -70,8 +70,8 @@ impl Stamp {
     }
 
     /// Returns the stamp for a copy of this disk, unless another `replace` has retired the copy.
-    pub(crate) fn for_copy(self, node: usize, disk: u64) -> Option<Self> {
-        let is_current = self.roster.disk(node) == Some(disk);
+    pub(crate) fn for_replacement(self, node: usize, disk: u64) -> Option<Self> {
+        let is_current = self.roster.disk_number(node) == Some(disk);
         is_current.then_some(Stamp { disk, starts: 0, roster: self.roster })
     }
 
@@ -116,7 +116,7 @@ pub(super) struct Member {
     node: usize,
     group: Range<usize>,
     pub(super) stamp: Stamp,
-    /// The peers of the group that have replied since the start.
+    /// The group members that have replied since this node booted.
     pub(super) replied_peers: BTreeSet<usize>,
     /// The number of replies from each of them under the current roster.
     reply_counts: BTreeMap<usize, u64>,
@@ -136,7 +136,7 @@ impl Member {
     ) -> Result<Option<Roster>, StopReason> {
         for Stamp { roster, .. } in stamps.values() {
             // The peers registered this disk at bootstrap, but the node missed the outcome.
-            if roster.disk(self.node) == Some(self.stamp.disk)
+            if roster.disk_number(self.node) == Some(self.stamp.disk)
                 && roster.last_boot(self.node).is_none()
             {
                 return Ok(Some(roster.clone()));
@@ -168,11 +168,13 @@ impl Member {
             Ok(union) => union,
             Err(conflict) => return Ok(Some(conflict)),
         };
-        if union.current(self.node) != own.current(self.node) {
+        if union.current_disk(self.node) != own.current_disk(self.node) {
             return Err(StopReason::DiskRetired);
         }
-        if let Some(&peer) =
-            self.replied_peers.iter().find(|&&peer| union.disk(peer) != own.disk(peer))
+        if let Some(&peer) = self
+            .replied_peers
+            .iter()
+            .find(|&&peer| union.disk_number(peer) != own.disk_number(peer))
         {
             return Err(StopReason::ReplyFromRetiredDisk(peer));
         }
@@ -205,7 +207,7 @@ impl Member {
     }
 
     /// Rule 4: returns whether a majority has replied under the current roster.
-    pub(super) fn is_confirmed(&self) -> bool {
+    pub(super) fn majority_has_replied(&self) -> bool {
         let peers = self.reply_counts.values().filter(|&&count| count >= REQUIRED_REPLIES).count();
         2 * (peers + 1) > self.group.len()
     }

@@ -43,7 +43,7 @@ pub(crate) struct NodeDir {
     pub(crate) layout: Layout,
     pub(crate) node: usize,
     /// False under a supervisor, which knows the state of the other nodes.
-    pub(crate) prints_hint: bool,
+    pub(crate) prints_repair_hint: bool,
     folder: PathBuf,
     marker: PathBuf,
 }
@@ -53,7 +53,7 @@ impl NodeDir {
         let name = layout.name(node);
         let folder = dir.0.join(&name);
         let marker = dir.0.join(format!("{MARKER_PREFIX}{name}"));
-        NodeDir { layout: layout.clone(), node, prints_hint: true, folder, marker }
+        NodeDir { layout: layout.clone(), node, prints_repair_hint: true, folder, marker }
     }
 
     /// Opens the disk and records a boot. Exits the process if the disk contradicts the marker.
@@ -129,10 +129,10 @@ impl NodeDir {
 
     fn exit_wrong_disk(&self, problem: &str) -> ! {
         let line = format!("{} {problem}", self.folder.display());
-        if !self.prints_hint {
+        if !self.prints_repair_hint {
             node::fatal_with_code(EXIT_WRONG_DISK, &line);
         }
-        let has_majority = if self.layout.servers <= 2 { Some(false) } else { None };
+        let has_majority = if self.layout.group_size <= 2 { Some(false) } else { None };
         node::fatal(&format!("{line}: {}", repair_hint(&self.layout.name(self.node), has_majority)))
     }
 }

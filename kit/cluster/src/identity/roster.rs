@@ -14,28 +14,28 @@ pub(crate) struct DiskId {
 }
 
 /// The disks of one node, each with its *history*: a random boot ID for each start.
-type Disks = BTreeMap<DiskId, Vec<u64>>;
+type BootHistories = BTreeMap<DiskId, Vec<u64>>;
 
 /// The known disks of each node.
 ///
 /// The text format has one word per node: `0` if no disk is known, or else a comma-separated list
 /// of disks. A disk is `[GENERATION:]NUMBER[.BOOT]...`, all in hexadecimal.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Roster(Vec<Disks>);
+pub(crate) struct Roster(Vec<BootHistories>);
 
 /// Why two rosters cannot be merged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Conflict {
-    /// A node has two first disks.
-    Foreign,
+    /// A node has two disks of generation 0.
+    ForeignCluster,
     /// A disk has diverging histories, so it was restored from a copy.
-    Fork,
+    ForkedHistory,
 }
 
 impl Roster {
     /// Returns a roster with an empty slot for each node.
     pub(crate) fn with_size(nodes: usize) -> Self {
-        Roster(vec![Disks::new(); nodes])
+        Roster(vec![BootHistories::new(); nodes])
     }
 
     pub(crate) fn size(&self) -> usize {
@@ -47,29 +47,28 @@ impl Roster {
     }
 
     /// Returns the current disk of a node, and its history.
-    pub(crate) fn current(&self, node: usize) -> Option<(&DiskId, &Vec<u64>)> {
+    pub(crate) fn current_disk(&self, node: usize) -> Option<(&DiskId, &Vec<u64>)> {
         self.0.get(node)?.last_key_value()
     }
 
-    /// Returns the number of the current disk of a node.
-    pub(crate) fn disk(&self, node: usize) -> Option<u64> {
-        self.current(node).map(|(disk, _)| disk.number)
+    pub(crate) fn disk_number(&self, node: usize) -> Option<u64> {
+        self.current_disk(node).map(|(disk, _)| disk.number)
     }
 
     pub(crate) fn last_boot(&self, node: usize) -> Option<u64> {
-        self.current(node)?.1.last().copied()
+        self.current_disk(node)?.1.last().copied()
     }
 
-    pub(crate) fn has_boot(&self, node: usize, start: u64) -> bool {
+    pub(crate) fn has_boot(&self, node: usize, boot_id: u64) -> bool {
         let Some(disks) = self.0.get(node) else { return false };
-        disks.values().flatten().rev().any(|&known| known == start)
+        disks.values().flatten().rev().any(|&known| known == boot_id)
     }
 
-    /// Returns the identity of the cluster. All numbers are random, so their sum is a good hash.
+    /// Hashes the roster into a cluster identity. All IDs are random, so their sum is a good hash.
     pub(crate) fn digest(&self) -> u64 {
         let disks = self.0.iter().flatten();
         disks
-            .map(|(disk, starts)| *starts.last().unwrap_or(&disk.number))
+            .map(|(disk, boot_ids)| *boot_ids.last().unwrap_or(&disk.number))
             .fold(0, u64::wrapping_add)
     }
 
@@ -79,31 +78,31 @@ impl Roster {
 
     /// Gives a node a new disk, which retires the others.
     pub(crate) fn replace_disk(&mut self, node: usize, number: u64) {
-        let generation = self.current(node).map_or(0, |(disk, _)| disk.generation) + 1;
+        let generation = self.current_disk(node).map_or(0, |(disk, _)| disk.generation) + 1;
         self.0[node].insert(DiskId { generation, number }, Vec::new());
     }
 
-    /// Extends the history of the current disk of a node.
-    pub(crate) fn add_boot(&mut self, node: usize, start: u64) {
+    /// Appends a boot ID to the history of a node's current disk.
+    pub(crate) fn add_boot(&mut self, node: usize, boot_id: u64) {
         let mut disk = self.0[node].last_entry().expect("a node is in its own roster");
-        disk.get_mut().push(start);
+        disk.get_mut().push(boot_id);
     }
 
     /// Merges two rosters. Keeps retired disks, whose histories may be the only evidence of a fork.
     pub(crate) fn union(&self, other: &Roster) -> Result<Roster, Conflict> {
         let mut union = self.0.clone();
-        union.resize(self.0.len().max(other.0.len()), Disks::new());
+        union.resize(self.0.len().max(other.0.len()), BootHistories::new());
         for (disks, theirs) in union.iter_mut().zip(&other.0) {
             for (&disk, history) in theirs {
                 let known = disks.entry(disk).or_default();
                 if history.starts_with(known) {
                     known.clone_from(history);
                 } else if !known.starts_with(history) {
-                    return Err(Conflict::Fork);
+                    return Err(Conflict::ForkedHistory);
                 }
             }
             if disks.keys().filter(|disk| disk.generation == 0).count() > 1 {
-                return Err(Conflict::Foreign);
+                return Err(Conflict::ForeignCluster);
             }
         }
         Ok(Roster(union))
@@ -140,7 +139,7 @@ impl fmt::Display for Roster {
             for (index, (disk, history)) in disks.iter().enumerate() {
                 let separator = if index == 0 { ' ' } else { ',' };
                 write!(f, "{separator}{:x}:{:x}", disk.generation, disk.number)?;
-                history.iter().try_for_each(|start| write!(f, ".{start:x}"))?;
+                history.iter().try_for_each(|boot_id| write!(f, ".{boot_id:x}"))?;
             }
         }
         Ok(())

@@ -8,7 +8,7 @@ use labrt::time::Duration;
 
 use super::roster::Conflict;
 use super::{Identity, NodeDir, Stamp, waiting_message};
-use crate::client::{Link, wrong_token_message};
+use crate::client::{NodeLink, wrong_token_message};
 use crate::node::fatal;
 use crate::protocol::QUERY_TIMEOUT;
 
@@ -67,8 +67,10 @@ impl<'a> RosterExchange<'a> {
             let peers = Vec::from_iter(conflicts.keys().copied());
             let names = layout.names(peers.clone()).join(" ");
             let problem = match conflict {
-                Conflict::Foreign => format!("is from another cluster than {names}"),
-                Conflict::Fork => format!("is an old copy, or has missed the restore of {names}"),
+                Conflict::ForeignCluster => format!("is from another cluster than {names}"),
+                Conflict::ForkedHistory => {
+                    format!("is an old copy, or has missed the restore of {names}")
+                }
             };
             if voting_groups.iter().any(|&group| layout.is_majority(group, &peers)) {
                 node_dir.exit_rejected(&problem);
@@ -89,7 +91,7 @@ impl<'a> RosterExchange<'a> {
         let mut stamps = BTreeMap::from([(*node, self.identity.stamp())]);
         let (mut unreachable, mut rejecting) = (Vec::new(), Vec::new());
         for peer in nodes.filter(|peer| peer != node) {
-            let link = Link::to_node(layout, peer);
+            let link = NodeLink::to_node(layout, peer);
             match link.rpc(QUERY_TIMEOUT, |peer| peer.meet(&self.identity.stamp().roster)) {
                 Ok(stamp) => _ = stamps.insert(peer, stamp),
                 Err(reason) => {
@@ -102,7 +104,7 @@ impl<'a> RosterExchange<'a> {
         if layout.is_majority(layout.group_of(*node), &rejecting) {
             fatal(&wrong_token_message(layout, &rejecting));
         }
-        *self.identity.unreachable.write() = unreachable;
+        *self.identity.unreachable_peers.write() = unreachable;
         stamps
     }
 

@@ -1,5 +1,5 @@
-//! Checks that lost, replaced and restored disks keep the invariant of `member.rs`. Uses randomized
-//! fault tests, and scripts for cases that they seldom reach. `LAB_RUNS=n` multiplies the seeds.
+//! Checks that lost, replaced and restored disks never break Raft's safety (see `member.rs`). Uses
+//! randomized faults, and scripts for rare cases. `LAB_RUNS=n` multiplies the number of seeds.
 //!
 //! Students get all of `src`, and `raft.rs` solves a part of their lab. So this is not a unit test.
 
@@ -15,39 +15,39 @@ use std::ops::Range;
 
 use self::member::{Member, REQUIRED_REPLIES, Stamp};
 use self::roster::Roster;
-use self::world::{Power, Protocol, Violation, World};
+use self::world::{Protocol, RunState, Violation, World};
 
-const STEPS: usize = 200;
+const STEPS_PER_RUN: usize = 200;
 const SEEDS: u64 = 100;
 
-/// What happens to the disks, besides crashes, pauses and lost requests.
+/// The disk faults to inject, in addition to crashes, pauses and lost requests.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Faults {
     None,
     /// Disks get lost, are replaced, and return.
-    Replaces,
-    /// Restores miss some machines.
+    Replacements,
+    /// Backups are restored on only some machines.
     Restores,
-    /// Disks are copied one by one. New clusters begin from such copies, and miss some machines.
+    /// Disks are copied one by one, and `recover` rebuilds only some machines from such a copy.
     Recoveries,
     All,
 }
 
 fn run_random_faults(protocol: Protocol, faults: Faults, size: usize, seed: u64) -> World {
     let mut world = World::new(protocol, size, seed);
-    let replaces = matches!(faults, Faults::Replaces | Faults::All);
+    let replaces = matches!(faults, Faults::Replacements | Faults::All);
     let restores = matches!(faults, Faults::Restores | Faults::All);
     let recovers = matches!(faults, Faults::Recoveries | Faults::All);
     world.back_up();
     world.copy_disk(0);
-    for _ in 0..STEPS {
+    for _ in 0..STEPS_PER_RUN {
         let node = random_node(&mut world);
-        let power = world.machines[node].power;
+        let state = world.machines[node].state;
         match world.rng.below(32) {
-            0 => world.machines[node].power = Power::Off,
+            0 => world.machines[node].state = RunState::Stopped,
             1 | 2 => world.pause(node),
-            3..=10 if power == Power::Paused => world.machines[node].power = Power::On,
-            3..=10 if power == Power::Off => world.restart(node),
+            3..=10 if state == RunState::Paused => world.machines[node].state = RunState::Running,
+            3..=10 if state == RunState::Stopped => world.restart(node),
             11 if replaces => world.lose_disk(node),
             12..=14 if replaces => world.reinstall_old_disk(node),
             15..=20 if replaces && !world.is_serving(node) => replace(&mut world, node),
@@ -55,7 +55,7 @@ fn run_random_faults(protocol: Protocol, faults: Faults, size: usize, seed: u64)
             22 if restores => roll_back(&mut world, node, World::restore),
             23 | 24 => elect(&mut world, node, 0..size),
             25..=29 => {
-                world.tick(node);
+                world.write_or_campaign(node);
                 call_random_peers(&mut world, node, 2);
             }
             30 if recovers && node == 0 => roll_back(&mut world, node, World::recover),
@@ -105,7 +105,7 @@ fn replace(world: &mut World, node: usize) {
 }
 
 fn elect(world: &mut World, node: usize, peers: Range<usize>) {
-    world.tick(node);
+    world.write_or_campaign(node);
     call_all(world, node, peers);
 }
 
@@ -119,14 +119,14 @@ fn call_all(world: &mut World, node: usize, peers: Range<usize>) {
 fn no_walk_loses_a_write() {
     let seeds = SEEDS * std::env::var("LAB_RUNS").map_or(1, |runs| runs.parse().unwrap());
     for size in [3, 5] {
-        for faults in [Faults::Replaces, Faults::Restores, Faults::Recoveries, Faults::All] {
+        for faults in [Faults::Replacements, Faults::Restores, Faults::Recoveries, Faults::All] {
             let mut commits = 0;
             for seed in 0..seeds {
                 let world = run_random_faults(Protocol::Current, faults, size, seed);
                 assert_eq!(world.violation, None, "{size} nodes, {faults:?}, seed {seed}");
                 commits += world.commits_after_repair;
             }
-            // Rules that stop every cluster would lose nothing either.
+            // Check liveness too: a protocol that halts every cluster is trivially safe.
             assert!(commits > 2 * seeds, "{size} nodes, {faults:?}: {commits} commits");
         }
     }
@@ -135,7 +135,7 @@ fn no_walk_loses_a_write() {
 #[test]
 fn a_fixed_roster_loses_writes_after_each_kind_of_repair() {
     for size in [3, 5] {
-        for faults in [Faults::None, Faults::Replaces, Faults::Restores, Faults::Recoveries] {
+        for faults in [Faults::None, Faults::Replacements, Faults::Restores, Faults::Recoveries] {
             let mut worlds =
                 (0..SEEDS).map(|seed| run_random_faults(Protocol::FixedRoster, faults, size, seed));
             let loses = worlds.any(|world| world.violation == Some(Violation::LostWrite));
@@ -145,14 +145,14 @@ fn a_fixed_roster_loses_writes_after_each_kind_of_repair() {
 }
 
 #[test]
-fn copies_made_one_after_the_other_serve_only_after_a_recovery() {
+fn staggered_disk_copies_serve_only_after_recover() {
     for size in [3, 5] {
         let world = &mut World::new(Protocol::Current, size, 0);
         for node in 0..size {
             world.copy_disk(node);
             elect(world, node, 0..size);
         }
-        world.roll_back_to(world.copies.clone(), Vec::new(), &[]);
+        world.roll_back_to(world.disk_copies.clone(), Vec::new(), &[]);
         (0..size).for_each(|node| elect(world, node, 0..size));
         assert_eq!(world.commits_after_repair, 0);
         world.recover(&[0]);
@@ -168,12 +168,12 @@ fn a_paused_candidate_cannot_use_the_vote_of_a_replaced_disk() {
     {
         let world = &mut World::new(protocol, 5, 0);
         // s4 gets the vote of s3 for term 2, and is paused.
-        world.tick(4);
+        world.write_or_campaign(4);
         elect(world, 4, 3..4);
         world.pause(4);
         world.lose_disk(3);
         // s1 leads in term 1, and writes nothing. The new s3 gets its state.
-        world.tick(1);
+        world.write_or_campaign(1);
         world.call(1, 0);
         world.call(1, 2);
         world.machines[1].raft.saved.log.clear();
@@ -183,7 +183,7 @@ fn a_paused_candidate_cannot_use_the_vote_of_a_replaced_disk() {
         // The new s3 votes for s2 in term 2, and s0 is still free to vote for s4.
         elect(world, 2, 1..4);
         assert!(world.is_leader(2));
-        world.machines[4].power = Power::On;
+        world.machines[4].state = RunState::Running;
         call_all(world, 4, 0..2);
         assert_eq!(world.violation, expected, "{protocol:?}");
     }

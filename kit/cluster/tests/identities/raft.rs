@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 #[derive(Clone, Copy, PartialEq)]
 pub(super) struct Entry {
     term: u64,
-    /// Each write has a higher number than all before it.
+    /// Increases with each write.
     pub(super) write: u64,
 }
 

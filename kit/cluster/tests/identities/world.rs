@@ -25,10 +25,10 @@ pub(super) enum Violation {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-pub(super) enum Power {
-    On,
+pub(super) enum RunState {
+    Running,
     Paused,
-    Off,
+    Stopped,
 }
 
 type Disk = (Stamp, PersistentState);
@@ -36,11 +36,11 @@ type Disk = (Stamp, PersistentState);
 pub(super) struct Machine {
     member: Member,
     pub(super) raft: Raft,
-    pub(super) power: Power,
+    pub(super) state: RunState,
     /// The machine's previous disks, which may be reinstalled.
     old_disks: Vec<Disk>,
-    /// The leader and the new disk of a `replace` that has begun.
-    replacement: Option<(usize, u64)>,
+    /// The source leader and the new disk's ID, while a `replace` is in progress.
+    pending_replace: Option<(usize, u64)>,
 }
 
 impl Machine {
@@ -54,13 +54,13 @@ pub(super) struct World {
     pub(super) rng: Generator,
     pub(super) machines: Vec<Machine>,
     /// The longest log that a leader has committed.
-    acknowledged: Vec<Entry>,
+    committed_log: Vec<Entry>,
     last_write: u64,
     /// The last write before the last restore or recovery, which may undo it.
     last_undoable_write: u64,
     backup: Option<(Vec<Disk>, Vec<Entry>)>,
     /// Disks that were copied one by one, while the other nodes ran.
-    pub(super) copies: Vec<Disk>,
+    pub(super) disk_copies: Vec<Disk>,
     is_repaired: bool,
     pub(super) commits_after_repair: u64,
     pub(super) violation: Option<Violation>,
@@ -73,19 +73,19 @@ impl World {
         let machines = Vec::from_iter((0..size).map(|node| Machine {
             member: Member::new(node, 0..size, Stamp::for_empty_disk(rng.next_u64())),
             raft: Raft::default(),
-            power: Power::On,
+            state: RunState::Running,
             old_disks: Vec::new(),
-            replacement: None,
+            pending_replace: None,
         }));
         let mut world = World {
             protocol,
             rng,
             machines,
-            acknowledged: Vec::new(),
+            committed_log: Vec::new(),
             last_write: 0,
             last_undoable_write: 0,
             backup: None,
-            copies: Vec::new(),
+            disk_copies: Vec::new(),
             is_repaired: false,
             commits_after_repair: 0,
             violation: None,
@@ -95,7 +95,8 @@ impl World {
     }
 
     pub(super) fn is_serving(&self, node: usize) -> bool {
-        self.machines[node].power == Power::On && self.machines[node].member.stamp.has_joined()
+        self.machines[node].state == RunState::Running
+            && self.machines[node].member.stamp.has_joined()
     }
 
     pub(super) fn is_leader(&self, node: usize) -> bool {
@@ -103,21 +104,21 @@ impl World {
     }
 
     pub(super) fn pause(&mut self, node: usize) {
-        if self.machines[node].power == Power::On {
-            self.machines[node].power = Power::Paused;
+        if self.machines[node].state == RunState::Running {
+            self.machines[node].state = RunState::Paused;
         }
     }
 
-    /// Ends the process of a node, and gives the machine a disk.
+    /// Stops a node, and gives its machine this disk.
     fn install_disk(&mut self, node: usize, (stamp, saved): Disk) {
         self.machines[node].member = Member::new(node, 0..self.machines.len(), stamp);
         self.machines[node].raft = Raft { saved, ..Raft::default() };
-        self.machines[node].power = Power::Off;
+        self.machines[node].state = RunState::Stopped;
     }
 
     pub(super) fn restart(&mut self, node: usize) {
         self.install_disk(node, self.machines[node].disk());
-        self.machines[node].power = Power::On;
+        self.machines[node].state = RunState::Running;
         if !self.is_serving(node) {
             self.join(node);
         }
@@ -129,14 +130,14 @@ impl World {
     fn join(&mut self, node: usize) {
         let mut stamps = BTreeMap::new();
         for (peer, machine) in self.machines.iter().enumerate() {
-            if machine.power == Power::On {
+            if machine.state == RunState::Running {
                 stamps.insert(peer, machine.member.stamp.clone());
             }
         }
         match self.machines[node].member.initial_roster(&stamps, self.machines.len()) {
             Ok(Some(roster)) => self.machines[node].member.stamp.roster = roster,
             Ok(None) => {}
-            Err(_) => self.machines[node].power = Power::Off,
+            Err(_) => self.machines[node].state = RunState::Stopped,
         }
     }
 
@@ -146,7 +147,7 @@ impl World {
 
     fn send_roster(&mut self, node: usize, roster: &Roster) {
         if self.machines[node].member.merge_roster(roster).is_err() {
-            self.machines[node].power = Power::Off;
+            self.machines[node].state = RunState::Stopped;
         }
     }
 
@@ -155,7 +156,7 @@ impl World {
     }
 
     /// Appends a write if the node is a leader, and otherwise starts an election.
-    pub(super) fn tick(&mut self, node: usize) {
+    pub(super) fn write_or_campaign(&mut self, node: usize) {
         if self.is_leader(node) {
             self.write(node);
         } else if self.is_serving(node) {
@@ -203,10 +204,10 @@ impl World {
         if log.iter().all(|entry| entry.write <= self.last_undoable_write) {
             return;
         }
-        if log.starts_with(&self.acknowledged) {
-            self.acknowledged.clone_from(log);
+        if log.starts_with(&self.committed_log) {
+            self.committed_log.clone_from(log);
             self.commits_after_repair += u64::from(self.is_repaired);
-        } else if !self.acknowledged.starts_with(log) {
+        } else if !self.committed_log.starts_with(log) {
             self.violation = Some(Violation::LostWrite);
         }
     }
@@ -250,21 +251,21 @@ impl World {
             roster.replace_disk(node, self.rng.next_u64());
             self.send_roster(leader, &roster);
         }
-        self.machines[node].replacement = Some((leader, roster.disk(node).unwrap()));
+        self.machines[node].pending_replace = Some((leader, roster.disk_number(node).unwrap()));
         self.finish_replace(node);
     }
 
-    /// Makes the copy, if its leader is ready.
+    /// Completes a pending `replace` by copying the leader's disk, if the leader is ready.
     pub(super) fn finish_replace(&mut self, node: usize) {
-        let Some((leader, disk)) = self.machines[node].replacement else { return };
-        let is_ready =
-            self.protocol != Protocol::Current || self.machines[leader].member.is_confirmed();
+        let Some((leader, disk)) = self.machines[node].pending_replace else { return };
+        let is_ready = self.protocol != Protocol::Current
+            || self.machines[leader].member.majority_has_replied();
         let (stamp, saved) = self.machines[leader].disk();
         if is_ready
             && self.is_leader(leader)
-            && let Some(stamp) = stamp.for_copy(node, disk)
+            && let Some(stamp) = stamp.for_replacement(node, disk)
         {
-            self.machines[node].replacement = None;
+            self.machines[node].pending_replace = None;
             self.swap_disk(node, (stamp, saved));
             self.restart(node);
             self.is_repaired = true;
@@ -275,36 +276,36 @@ impl World {
     pub(super) fn back_up(&mut self) {
         if self.machines.iter().all(|it| it.member.stamp.has_joined()) {
             let disks = self.machines.iter().map(Machine::disk).collect();
-            self.backup = Some((disks, self.acknowledged.clone()));
+            self.backup = Some((disks, self.committed_log.clone()));
             (0..self.machines.len()).for_each(|node| self.restart(node));
         }
     }
 
     /// Restores all machines but a minority, which may even keep running.
     pub(super) fn restore(&mut self, missed: &[usize]) {
-        let Some((disks, acknowledged)) = self.backup.clone() else { return };
-        self.roll_back_to(disks, acknowledged, missed);
+        let Some((disks, committed_log)) = self.backup.clone() else { return };
+        self.roll_back_to(disks, committed_log, missed);
     }
 
     /// Stops one node, copies its disk unless it is empty, and starts it.
     pub(super) fn copy_disk(&mut self, node: usize) {
         if self.machines[node].member.stamp.has_joined() {
-            self.copies.push(self.machines[node].disk());
+            self.disk_copies.push(self.machines[node].disk());
             self.restart(node);
         }
     }
 
     /// Runs `recover` on any copy, and gives the new disks to all machines but a minority.
     pub(super) fn recover(&mut self, missed: &[usize]) {
-        let chosen = self.rng.below(self.copies.len() as u64) as usize;
-        let (old, saved) = self.copies[chosen].clone();
+        let chosen = self.rng.below(self.disk_copies.len() as u64) as usize;
+        let (old, saved) = self.disk_copies[chosen].clone();
         let nodes = 0..self.machines.len();
         let numbers = Vec::from_iter(nodes.clone().map(|node| match self.protocol {
             Protocol::Current => self.rng.next_u64(),
-            Protocol::FixedRoster => old.roster.disk(node).unwrap(),
+            Protocol::FixedRoster => old.roster.disk_number(node).unwrap(),
         }));
         let disks = nodes.map(|node| (Stamp::for_new_cluster(node, &numbers), saved.clone()));
-        // The new cluster must keep all that the copy has, whether it was committed or not.
+        // The new cluster must keep all of the copy's entries, committed or not.
         self.roll_back_to(disks.collect(), saved.log, missed);
     }
 
@@ -312,13 +313,13 @@ impl World {
         for (node, disk) in disks.into_iter().enumerate() {
             // Together with the missed machines, these disks could be a second majority.
             self.machines[node].old_disks.clear();
-            self.machines[node].replacement = None;
+            self.machines[node].pending_replace = None;
             if !missed.contains(&node) {
                 self.install_disk(node, disk);
                 self.restart(node);
             }
         }
-        self.acknowledged = kept;
+        self.committed_log = kept;
         self.last_undoable_write = self.last_write;
         self.is_repaired = true;
     }
