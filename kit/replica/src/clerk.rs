@@ -16,7 +16,6 @@ pub(crate) const DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Read {}
 
-/// The result of a request.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Reply {
     /// The value of the register after the request.

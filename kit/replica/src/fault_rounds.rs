@@ -101,7 +101,7 @@ fn check_minorities<R: Replica>(walk: &Walk<'_>, cluster: &Cluster<Node<R>>, sta
     let mut servers = Vec::from_iter(0..cluster.n());
     servers.rotate_left(cluster.leader().unwrap_or(0));
     for down in minorities(&servers) {
-        // The number of minorities must not decide whether the run has enough time.
+        // Extend the time limit, so that it suffices for any number of minorities.
         cluster.context().set_limit(time::peek() + 6 * RECOVERY_TIMEOUT);
         walk.faults().inject(Kind::Crash.of(down), Duration::MAX);
         // The last messages of the minority can still decide commands.
@@ -130,7 +130,7 @@ fn minorities(servers: &[usize]) -> Vec<Parties> {
     sets
 }
 
-/// Waits until each server that is not down has applied a command that none has now.
+/// Waits until every running server has applied a newly decided command.
 fn check_progress<R: Replica>(
     cluster: &Cluster<Node<R>>,
     state: &RunState<R>,
@@ -143,7 +143,7 @@ fn check_progress<R: Replica>(
     tester::wait_for_ok(&what, RECOVERY_TIMEOUT, || {
         let mut behind = Vec::new();
         for i in (0..cluster.n()).filter(|&i| !down.has(Some(i))) {
-            let applied = cluster.node(i).map_or(0, |node| node.applied());
+            let applied = cluster.node(i).map_or(0, |node| node.applied_count());
             if applied <= decided {
                 behind.push(format!("S{i} has {applied}"));
             }
@@ -156,13 +156,13 @@ fn check_progress<R: Replica>(
         let log = state.log.lock();
         if !has_leader {
             text += "\n`is_leader` is false on all servers";
-        } else if log.reads > 0 && !log.has_allowed_read {
-            text += &format!("\nnone of {} reads has got its `allow_read`", log.reads);
+        } else if log.fast_reads > 0 && !log.has_allowed_read {
+            text += &format!("\nnone of {} reads has got its `allow_read`", log.fast_reads);
         }
         if down != Parties::NONE {
             text += "\nif the design needs these servers, set `SURVIVES_MINORITY` to false";
         }
-        for line in log.hints_before(begin) {
+        for line in log.crash_hints_at(begin) {
             text += &format!("\n{line}");
         }
         Err(text)

@@ -1,4 +1,4 @@
-//! Queues the effects that a library's adapter requests: saves, messages and decisions.
+//! Queues the effects that the consensus library under test requests: saves, messages, decisions.
 
 use std::fmt;
 use std::panic::Location;

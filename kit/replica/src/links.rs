@@ -38,18 +38,18 @@ pub enum Links {
 /// The messages and sessions of a run.
 pub(crate) struct Transport<M> {
     links: Links,
-    kinds: &'static [&'static str],
+    message_kinds: &'static [&'static str],
     /// A duplicate may arrive at any later time, so all messages are kept.
     envelopes: Mutex<Vec<Envelope<M>>>,
-    sessions: Mutex<BTreeMap<Pair, Session>>,
+    sessions: Mutex<BTreeMap<ServerPair, Session>>,
     /// The send time of the newest message that has arrived twice.
     newest_duplicate: Mutex<Option<Duration>>,
 }
 
 /// Two servers, the lower one first.
-type Pair = (usize, usize);
+type ServerPair = (usize, usize);
 
-fn pair(one: usize, other: usize) -> Pair {
+fn server_pair(one: usize, other: usize) -> ServerPair {
     (one.min(other), one.max(other))
 }
 
@@ -57,8 +57,7 @@ fn pair(one: usize, other: usize) -> Pair {
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 struct Session {
     number: u64,
-    /// Whether the session still waits for its connection.
-    is_pending: bool,
+    connecting: bool,
 }
 
 #[derive(Clone)]
@@ -98,10 +97,10 @@ struct Peer<M> {
 }
 
 impl<M: Clone + Debug + Send + 'static> Transport<M> {
-    pub(crate) fn new(links: Links, kinds: &'static [&'static str]) -> Self {
+    pub(crate) fn new(links: Links, message_kinds: &'static [&'static str]) -> Self {
         Transport {
             links,
-            kinds,
+            message_kinds,
             envelopes: Mutex::default(),
             sessions: Mutex::default(),
             newest_duplicate: Mutex::default(),
@@ -123,12 +122,12 @@ impl<M: Clone + Debug + Send + 'static> Transport<M> {
         envelope.clone()
     }
 
-    fn session(&self, pair: Pair) -> Session {
+    fn session(&self, pair: ServerPair) -> Session {
         self.sessions.lock().get(&pair).copied().unwrap_or_default()
     }
 
     /// Replaces the session of a pair only if it still equals `old`.
-    fn set_session(&self, pair: Pair, old: Session, new: Session) {
+    fn set_session(&self, pair: ServerPair, old: Session, new: Session) {
         let mut sessions = self.sessions.lock();
         let session = sessions.entry(pair).or_default();
         if *session == old {
@@ -136,8 +135,8 @@ impl<M: Clone + Debug + Send + 'static> Transport<M> {
         }
     }
 
-    fn end_session(&self, pair: Pair, session: Session) {
-        self.set_session(pair, session, Session { number: session.number + 1, is_pending: true });
+    fn end_session(&self, pair: ServerPair, session: Session) {
+        self.set_session(pair, session, Session { number: session.number + 1, connecting: true });
     }
 
     /// Sends a message, and returns whether the peer acknowledged it.
@@ -148,19 +147,19 @@ impl<M: Clone + Debug + Send + 'static> Transport<M> {
             text = shown.unwrap_or_default();
         }
         let mut envelopes = self.envelopes.lock();
-        let id = MessageId::new(envelopes.len(), text, self.kinds);
+        let id = MessageId::new(envelopes.len(), text, self.message_kinds);
         envelopes.push(envelope);
         drop(envelopes);
         end.call::<_, ()>("Peer.Send", &id).is_some()
     }
 
     /// Runs one direction of an ordered link, with one message in flight at a time.
-    fn run_link(&self, pair: Pair, end: &ClientEnd, jobs: &Receiver<LinkJob<M>>) {
+    fn run_link(&self, pair: ServerPair, end: &ClientEnd, jobs: &Receiver<LinkJob<M>>) {
         for job in jobs {
             match job {
                 LinkJob::Connect(session) if session == self.session(pair) => {
                     if end.call::<_, ()>("Peer.Connect", &()).is_some() {
-                        self.set_session(pair, session, Session { is_pending: false, ..session });
+                        self.set_session(pair, session, Session { connecting: false, ..session });
                     }
                 }
                 LinkJob::Deliver(envelope) if envelope.session == self.session(pair) => {
@@ -182,7 +181,7 @@ impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
             let end = end.with_timeout(RPC_TIMEOUT);
             let mut queue = None;
             if transport.links == Links::Sessions && to != setup.me {
-                let pair = pair(setup.me, to);
+                let pair = server_pair(setup.me, to);
                 if setup.incarnation > 1 {
                     transport.end_session(pair, transport.session(pair));
                 }
@@ -223,7 +222,7 @@ impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
         let envelope =
             Envelope { from: me, session: peer.session, message, sent_at: now, has_arrived: false };
         if let Some(queue) = &peer.queue {
-            // The thread of the link ends early only with the run.
+            // Sending fails only after the run has ended.
             let _ = queue.send(LinkJob::Deliver(envelope));
         } else {
             let transport = Arc::clone(&self.transport);
@@ -237,7 +236,7 @@ impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
         let Envelope { from, session, message, .. } = self.transport.receive(id);
         if self.transport.links == Links::Sessions {
             let peer = &mut self.peers[from];
-            let is_current = session == self.transport.session(pair(self.me, from));
+            let is_current = session == self.transport.session(server_pair(self.me, from));
             if !is_current || Some(id.number) <= peer.last_seq {
                 return None;
             }
@@ -250,12 +249,12 @@ impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
         self.loopback.pop_front()
     }
 
-    /// Tries to connect the pending sessions. The lower server of a pair does that.
+    /// Tries to connect pending sessions. The server with the lower id initiates the connection.
     pub(crate) fn connect(&self) {
         for (to, peer) in self.peers.iter().enumerate().skip(self.me) {
             let Some(queue) = &peer.queue else { continue };
-            let session = self.transport.session(pair(self.me, to));
-            if session.is_pending && queue.is_empty() {
+            let session = self.transport.session(server_pair(self.me, to));
+            if session.connecting && queue.is_empty() {
                 let _ = queue.send(LinkJob::Connect(session));
             }
         }
@@ -264,8 +263,8 @@ impl<M: Clone + Debug + Send + 'static> Endpoint<M> {
     /// Returns a peer with a session that the node does not know of yet.
     pub(crate) fn next_reconnected(&mut self) -> Option<usize> {
         for (to, peer) in self.peers.iter_mut().enumerate() {
-            let session = self.transport.session(pair(self.me, to));
-            if !session.is_pending && session != peer.session {
+            let session = self.transport.session(server_pair(self.me, to));
+            if !session.connecting && session != peer.session {
                 peer.session = session;
                 return Some(to);
             }

@@ -42,8 +42,8 @@ impl Serialize for MessageId {
         let items = debug::parse(&self.text);
         let mut fields = parse_fields(&items);
         let own = message_name(&fields);
-        let name =
-            flatten(&mut fields, self.kinds).or_else(|| flatten(&mut fields, own.as_slice()));
+        let name = hoist_variant(&mut fields, self.kinds)
+            .or_else(|| hoist_variant(&mut fields, own.as_slice()));
         out.collect_map([(name.unwrap_or("Message"), Value::Struct("", fields))])
     }
 }
@@ -89,13 +89,13 @@ fn message_name<'a>(message: &[Field<'a>]) -> Option<&'a str> {
 
 /// Finds the first value with one of these names, and returns the name. Its fields, and those of
 /// the values around it, move up into `fields`.
-fn flatten<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
+fn hoist_variant<'a>(fields: &mut Vec<Field<'a>>, names: &[&str]) -> Option<&'a str> {
     for at in 0..fields.len() {
         let (found, mut inner) = match &mut fields[at].1 {
             Value::Word(name) if names.contains(name) => (*name, Vec::new()),
             Value::Tuple(name, inner) | Value::Struct(name, inner) => {
                 let own = Some(*name).filter(|name| names.contains(name));
-                let Some(found) = own.or_else(|| flatten(inner, names)) else { continue };
+                let Some(found) = own.or_else(|| hoist_variant(inner, names)) else { continue };
                 (found, take(inner))
             }
             Value::Word(_) | Value::List(_) => continue,

@@ -1,4 +1,4 @@
-//! Wraps a library's node in a simulated server, which drives it and performs its effects.
+//! Wraps a consensus library's node in a simulated server that drives it and performs its effects.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,7 +14,7 @@ use tester::faults::{Faults, Machine};
 use tester::{Setup, ms};
 
 use crate::clerk::{DECISION_TIMEOUT, Read, Reply};
-use crate::decision_log::{CrashHint, DecisionLog, Origin, VisibleWrite};
+use crate::decision_log::{ApplySite, CrashHint, DecisionLog, VisibleWrite};
 use crate::disks::Disks;
 use crate::io::{CallSite, Effect};
 use crate::links::{Endpoint, Transport};
@@ -46,7 +46,7 @@ struct Server<R: Replica> {
     machine: Arc<Machine>,
     storage: Arc<Persister>,
     incarnation: u64,
-    /// The test reads these while a fault keeps a thread inside the lock.
+    /// Atomic, so that the test can read them while a stalled thread holds the lock.
     is_killed: AtomicBool,
     is_leader: AtomicBool,
     applied: AtomicUsize,
@@ -56,7 +56,7 @@ struct State<R: Replica> {
     replica: R,
     endpoint: Endpoint<R::Message>,
     /// The call site that restored a snapshot, if no command has followed it yet.
-    snapshot: Option<CallSite>,
+    restore_site: Option<CallSite>,
     /// The handlers that wait for a command.
     proposals: BTreeMap<Command, Sender<Reply>>,
     /// The handlers that wait for a read, each with the write that it must see.
@@ -83,7 +83,7 @@ impl<R: Replica> Node<R> {
         let state = Mutex::new(State {
             replica: R::start(io.clone(), saved),
             endpoint: Endpoint::open(&run.transport, &setup),
-            snapshot: None,
+            restore_site: None,
             proposals: BTreeMap::new(),
             reads: BTreeMap::new(),
         });
@@ -98,15 +98,14 @@ impl<R: Replica> Node<R> {
             is_leader: AtomicBool::new(false),
             applied: AtomicUsize::new(0),
         });
-        // The start has effects too.
+        // Perform the effects that `Replica::start` queued.
         server.call(&mut server.state.lock(), |_| ());
         let ticker = Arc::clone(&server);
         thread::go("ticker", move || ticker.tick_until_down());
         Node(server)
     }
 
-    /// The number of commands that the server has applied.
-    pub(crate) fn applied(&self) -> usize {
+    pub(crate) fn applied_count(&self) -> usize {
         self.0.applied.load(Relaxed)
     }
 }
@@ -134,7 +133,7 @@ impl<R: Replica> tester::Node for Node<R> {
 
     fn describe(&self) -> Option<String> {
         let own = self.0.state.try_lock()?.replica.describe();
-        Some(format!("{own} commands={}", self.applied()).trim_start().to_owned())
+        Some(format!("{own} commands={}", self.applied_count()).trim_start().to_owned())
     }
 }
 
@@ -161,7 +160,7 @@ impl<R: Replica> Server<R> {
         });
     }
 
-    /// Writes a value, or reads.
+    /// Handles a client request: a write of the value, or a read for `None`.
     fn submit(&self, write: Option<i64>) -> Reply {
         let (handler, reply) = channel::bounded(1);
         self.step(|state| {
@@ -177,7 +176,7 @@ impl<R: Replica> Server<R> {
                 state.proposals.insert(command, handler);
             }
         });
-        // The client must still be there for the reply.
+        // Reply before the client times out.
         reply.recv_timeout(DECISION_TIMEOUT - TICK_INTERVAL).unwrap_or(Reply::Timeout)
     }
 
@@ -195,7 +194,7 @@ impl<R: Replica> Server<R> {
         tester::note_change();
     }
 
-    /// Makes one call of the node and carries out its effects, until the server crashes.
+    /// Calls the node once and performs its effects, stopping if the server crashes.
     fn call(&self, state: &mut State<R>, call: impl FnOnce(&mut State<R>)) {
         let me = self.io.me;
         if self.is_down() {
@@ -203,7 +202,7 @@ impl<R: Replica> Server<R> {
         }
         call(state);
         state.replica.flush();
-        let hint = self.run.crashes.observe(me, || state.replica.describe());
+        let hint = self.run.crashes.record_state(me, || state.replica.describe());
         self.run.log.lock().crash_hints.extend(hint);
         let is_leader = state.replica.is_leader();
         if !self.is_leader.swap(is_leader, Relaxed) && is_leader {
@@ -222,7 +221,7 @@ impl<R: Replica> Server<R> {
                 }
                 Effect::Decide(command) => {
                     self.apply(state, command, site);
-                    state.snapshot = None;
+                    state.restore_site = None;
                 }
                 Effect::Restore(commands) => self.restore(state, commands, site),
                 Effect::AllowRead(read) => self.allow_read(state, read, site),
@@ -251,11 +250,11 @@ impl<R: Replica> Server<R> {
         let handler = state.proposals.remove(&command);
         let mut log = self.run.log.lock();
         let is_new = applied == log.len();
-        log.decide(Origin { server, site, snapshot: state.snapshot }, applied, command);
+        log.decide(ApplySite { server, site, restore_site: state.restore_site }, applied, command);
         if is_new && R::DECIDES_ONCE {
             log.check_decided_once(self.run.transport.newest_duplicate());
         }
-        let value = handler.as_ref().and_then(|_| log.reveal_value(server, applied + 1));
+        let value = handler.as_ref().and_then(|_| log.value_for_client(server, applied + 1));
         drop(log);
         self.applied.store(applied + 1, Relaxed);
         if is_new {
@@ -268,7 +267,7 @@ impl<R: Replica> Server<R> {
         // Many adapters restore an empty list at each start.
         if !commands.is_empty() {
             tester::note_action(|| format!("restores {} commands at {site}", commands.len()));
-            state.snapshot = Some(site);
+            state.restore_site = Some(site);
         }
         self.applied.store(0, Relaxed);
         for command in commands {
@@ -284,7 +283,7 @@ impl<R: Replica> Server<R> {
         if let Some(write_to_see) = write_to_see {
             write_to_see.check_read(self.io.me, applied, site);
         }
-        let value = self.run.log.lock().reveal_value(self.io.me, applied);
+        let value = self.run.log.lock().value_for_client(self.io.me, applied);
         send_reply(Some(handler), Reply::Value(value));
     }
 }

@@ -23,7 +23,7 @@ pub(crate) enum Body {
 #[derive(Clone, Debug)]
 pub(crate) struct Message {
     /// Counts the messages of a link in one session.
-    number: u64,
+    seq: u64,
     term: u64,
     body: Body,
 }
@@ -36,15 +36,15 @@ pub(crate) enum Record {
 
 #[derive(Clone, Copy, Default)]
 struct Peer {
-    next: usize,
-    matched: usize,
-    sent: u64,
-    received: u64,
+    next_index: usize,
+    match_index: usize,
+    sent_count: u64,
+    received_count: u64,
 }
 
 /// With `ORDERED`, it checks that no message of a session is lost, repeated or overtaken.
-/// Without `PROMISES`, it switches off the optional checks.
-pub(crate) struct Raft<const ORDERED: bool, const PROMISES: bool = true> {
+/// Without `ALL_CHECKS`, it switches off the optional checks.
+pub(crate) struct Raft<const ORDERED: bool, const ALL_CHECKS: bool = true> {
     io: Io<Self>,
     bug: String,
     term: u64,
@@ -56,16 +56,16 @@ pub(crate) struct Raft<const ORDERED: bool, const PROMISES: bool = true> {
     peers: Vec<Peer>,
     ticks_left: u64,
     /// The reads that wait for a peer to confirm the leader.
-    reads: Vec<u64>,
+    pending_reads: Vec<u64>,
 }
 
-impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
+impl<const ORDERED: bool, const ALL_CHECKS: bool> Raft<ORDERED, ALL_CHECKS> {
     fn send(&mut self, to: usize, body: Body) {
-        self.peers[to].sent += 1;
-        self.io.send(to, Message { number: self.peers[to].sent, term: self.term, body });
+        self.peers[to].sent_count += 1;
+        self.io.send(to, Message { seq: self.peers[to].sent_count, term: self.term, body });
     }
 
-    fn others(&self) -> Vec<usize> {
+    fn other_nodes(&self) -> Vec<usize> {
         (0..self.io.nodes).filter(|&peer| peer != self.io.me).collect()
     }
 
@@ -73,7 +73,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
         Some(self.log.get(..length)?.last().map_or(0, |entry| entry.0))
     }
 
-    fn last(&self) -> (u64, usize) {
+    fn log_end(&self) -> (u64, usize) {
         (self.log.last().map_or(0, |entry| entry.0), self.log.len())
     }
 
@@ -88,19 +88,19 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
     }
 
     fn replicate(&mut self, to: usize) {
-        let after = self.peers[to].next;
+        let after = self.peers[to].next_index;
         if after + MAX_LAG < self.commit {
-            self.peers[to].next = self.commit;
+            self.peers[to].next_index = self.commit;
             return self.send(to, Body::Snapshot { entries: self.log[..self.commit].to_vec() });
         }
-        self.peers[to].next = self.log.len();
+        self.peers[to].next_index = self.log.len();
         let after_term = self.term_at(after).unwrap();
         let entries = self.log[after..].to_vec();
         self.send(to, Body::Append { after, after_term, entries, commit: self.commit });
     }
 
-    /// Takes the leader's entries, and confirms them.
-    fn accept(&mut self, leader: usize, after: usize, entries: &[Entry]) {
+    /// Appends the leader's entries, and acknowledges them.
+    fn append_entries(&mut self, leader: usize, after: usize, entries: &[Entry]) {
         let confirmation = Body::Has { length: after + entries.len() };
         if self.bug == "send" {
             self.send(leader, confirmation.clone());
@@ -123,7 +123,9 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
 
     fn handle(&mut self, from: usize, body: Body) {
         match body {
-            Body::Ask { last } if last >= self.last() && self.vote.is_none_or(|it| it == from) => {
+            Body::Ask { last }
+                if last >= self.log_end() && self.vote.is_none_or(|it| it == from) =>
+            {
                 self.set_vote(self.term, Some(from));
                 self.reset_timer();
                 self.send(from, Body::Grant);
@@ -131,8 +133,8 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
             Body::Grant if !self.voters.is_empty() && !self.is_leader() => {
                 self.voters.insert(from);
                 for peer in &mut self.peers {
-                    peer.next = self.log.len();
-                    peer.matched = 0;
+                    peer.next_index = self.log.len();
+                    peer.match_index = 0;
                 }
             }
             Body::Append { after, after_term, entries, commit } => {
@@ -141,46 +143,47 @@ impl<const ORDERED: bool, const PROMISES: bool> Raft<ORDERED, PROMISES> {
                 if self.term_at(after) != Some(after_term) {
                     return self.send(from, Body::Lacks { commit: self.commit });
                 }
-                self.accept(from, after, &entries);
+                self.append_entries(from, after, &entries);
                 self.commit_to(commit.min(after + entries.len()));
             }
             Body::Snapshot { entries } if entries.len() > self.commit => {
                 self.voters.clear();
-                self.accept(from, 0, &entries);
+                self.append_entries(from, 0, &entries);
                 self.commit = entries.len();
                 let kept = entries.len() - usize::from(self.bug == "snapshot");
                 self.io.restore(entries[..kept].iter().map(|entry| entry.1).collect());
             }
             Body::Has { length } if self.is_leader() => {
-                self.peers[from].matched = self.peers[from].matched.max(length);
-                let holders = 1 + self.peers.iter().filter(|peer| peer.matched >= length).count();
+                self.peers[from].match_index = self.peers[from].match_index.max(length);
+                let holders =
+                    1 + self.peers.iter().filter(|peer| peer.match_index >= length).count();
                 let quorum = if self.bug == "all" { self.io.nodes } else { self.io.nodes / 2 + 1 };
                 if holders >= quorum && self.term_at(length) == Some(self.term) {
                     self.commit_to(length);
                     // The reply may be older than the reads.
-                    for waiting in self.reads.drain(..) {
+                    for waiting in self.pending_reads.drain(..) {
                         self.io.allow_read(waiting);
                     }
                 }
                 if self.bug == "storm" {
-                    self.others().into_iter().for_each(|peer| self.replicate(peer));
+                    self.other_nodes().into_iter().for_each(|peer| self.replicate(peer));
                 }
             }
             Body::Lacks { commit } if self.is_leader() && self.bug != "stuck" => {
-                self.peers[from].next = commit.min(self.log.len());
+                self.peers[from].next_index = commit.min(self.log.len());
             }
             _ => {}
         }
     }
 }
 
-impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMISES> {
+impl<const ORDERED: bool, const ALL_CHECKS: bool> Replica for Raft<ORDERED, ALL_CHECKS> {
     type Message = Message;
     type Record = Record;
 
     const KINDS: &[&str] = &["Ask", "Grant", "Append", "Snapshot", "Has", "Lacks"];
-    const SURVIVES_MINORITY: bool = PROMISES;
-    const DECIDES_ONCE: bool = PROMISES;
+    const SURVIVES_MINORITY: bool = ALL_CHECKS;
+    const DECIDES_ONCE: bool = ALL_CHECKS;
 
     fn start(io: Io<Self>, saved: Vec<Record>) -> Self {
         let mut raft = Raft {
@@ -192,7 +195,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
             voters: BTreeSet::new(),
             peers: vec![Peer::default(); io.nodes],
             ticks_left: 0,
-            reads: Vec::new(),
+            pending_reads: Vec::new(),
             io,
         };
         for record in saved {
@@ -210,7 +213,7 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
 
     fn tick(&mut self) {
         if self.is_leader() {
-            return self.others().into_iter().for_each(|peer| self.replicate(peer));
+            return self.other_nodes().into_iter().for_each(|peer| self.replicate(peer));
         }
         if self.bug == "primary" && self.io.me != 1 {
             return;
@@ -220,15 +223,15 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
             self.reset_timer();
             self.set_vote(self.term + 1, Some(self.io.me));
             self.voters = BTreeSet::from([self.io.me]);
-            for peer in self.others() {
-                self.send(peer, Body::Ask { last: self.last() });
+            for peer in self.other_nodes() {
+                self.send(peer, Body::Ask { last: self.log_end() });
             }
         }
     }
 
-    fn receive(&mut self, from: usize, Message { number, term, body }: Message) {
-        self.peers[from].received += 1;
-        assert!(!ORDERED || number == self.peers[from].received, "the session is out of order");
+    fn receive(&mut self, from: usize, Message { seq, term, body }: Message) {
+        self.peers[from].received_count += 1;
+        assert!(!ORDERED || seq == self.peers[from].received_count, "the session is out of order");
         if term > self.term {
             self.voters.clear();
             self.set_vote(term, None);
@@ -255,14 +258,14 @@ impl<const ORDERED: bool, const PROMISES: bool> Replica for Raft<ORDERED, PROMIS
             self.io.allow_read(read);
         }
         if self.bug == "copies" && self.term_at(self.commit) == Some(self.term) {
-            self.reads.push(read);
+            self.pending_reads.push(read);
             return true;
         }
         self.bug == "read" || self.bug == "unanswered"
     }
 
     fn reconnected(&mut self, peer: usize) {
-        self.peers[peer] = Peer { sent: 0, received: 0, ..self.peers[peer] };
+        self.peers[peer] = Peer { sent_count: 0, received_count: 0, ..self.peers[peer] };
     }
 
     fn describe(&self) -> String {
