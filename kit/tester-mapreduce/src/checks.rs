@@ -7,7 +7,7 @@ use labrt::time::{Duration, Instant};
 use tester::{Finding, finding};
 
 use crate::Coordinator;
-use crate::job::{DONE_INTERVAL, Job, Slot};
+use crate::job::{DONE_POLL_INTERVAL, Job, WorkerSlot};
 use crate::journal::{Ending, Who};
 use crate::outputs::{Outputs, difference};
 use crate::process::Program;
@@ -94,9 +94,9 @@ impl Job<'_> {
         }
         if let Some(outputs) = self.machine.at_done.get() {
             let when = "when `done` returned true";
-            self.compare(&self.lines(outputs, when), &expected, when);
+            self.compare(&self.checked_lines(outputs, when), &expected, when);
         }
-        self.compare(&self.lines_at_end(), &expected, "when the coordinator ended");
+        self.compare(&self.final_output_lines(), &expected, "when the coordinator ended");
         if self.plan.faults == 0 && self.plan.walk.is_none() {
             self.check_ends_of_workers(&expected);
         }
@@ -122,7 +122,7 @@ impl Job<'_> {
         }
         self.machine.record_output_read();
         self.wait_for_late_steps();
-        let lines = self.lines_at_end();
+        let lines = self.final_output_lines();
         self.check_early_failures(Some(&lines));
         // Only one test of the course waits for the workers.
         let must_end = self.plan.app.name() == "early_exit";
@@ -201,20 +201,20 @@ impl Job<'_> {
     /// Lets the workers run after the coordinator exits, so that a report can show late steps.
     fn wait_for_late_steps(&self) {
         self.check_status(&self.coordinator);
-        thread::sleep(2 * DONE_INTERVAL);
+        thread::sleep(2 * DONE_POLL_INTERVAL);
     }
 
     fn have_workers_ended(&self) -> bool {
-        self.slots.iter().all(|slot| matches!(slot, Slot::Closed))
+        self.slots.iter().all(|slot| matches!(slot, WorkerSlot::Closed))
     }
 
-    fn lines_at_end(&self) -> Vec<String> {
+    fn final_output_lines(&self) -> Vec<String> {
         let (_, outputs) = self.coordinator.ending().expect("the coordinator has ended");
-        self.lines(outputs, "when the coordinator ended")
+        self.checked_lines(outputs, "when the coordinator ended")
     }
 
     /// Returns the lines of the outputs, and checks that exactly these files exist.
-    fn lines(&self, outputs: Outputs, when: &str) -> Vec<String> {
+    fn checked_lines(&self, outputs: Outputs, when: &str) -> Vec<String> {
         self.machine.journal.with(|journal| journal.missing.clone_from(&outputs.missing));
         outputs.lines.unwrap_or_else(|error| {
             let check = match outputs.stray {
@@ -228,7 +228,7 @@ impl Job<'_> {
 
     fn check_unchanged(&self, before: &[String], program: &str) {
         let when = format!("after the end of {program}");
-        let after = self.lines(self.machine.outputs(), &when);
+        let after = self.checked_lines(self.machine.outputs(), &when);
         if let Some((finding, text)) = difference(("before:", before), ("after:", &after)) {
             self.fail(Check::Changed, finding, format!("the output has changed {when}; {text}"));
         }

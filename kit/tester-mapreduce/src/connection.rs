@@ -10,7 +10,7 @@ use labrt::thread::{self, Process};
 use labrt::time::{Duration, Instant};
 
 use crate::env::{Faults, LONGEST};
-use crate::job::DONE_INTERVAL;
+use crate::job::DONE_POLL_INTERVAL;
 use crate::journal::{self, What, Who};
 use crate::process::Program;
 
@@ -41,8 +41,8 @@ impl CoordinatorLink {
         self.deliver_until(call, || false)
     }
 
-    /// Delivers a call, and asks `breaks` after each 100 ms without a reply. If the
-    /// connection breaks, returns `None` while the coordinator still handles the call.
+    /// Delivers a call, polling `breaks` every 100 ms until the reply arrives. If the connection
+    /// breaks, returns `None` while the coordinator still handles the call.
     fn deliver_until(&self, call: Call, breaks: impl Fn() -> bool) -> Reply {
         let (sender, reply) = channel::bounded(1);
         let link = self.clone();
@@ -66,7 +66,7 @@ impl CoordinatorLink {
     /// Passes a call to the coordinator, and records it in the journal.
     fn dispatch(&self, Call { method, argument }: Call) -> Reply {
         let entry = journal::Call {
-            method: short_name(&method),
+            method: strip_service_name(&method),
             argument: argument.content().unwrap_or_default().to_owned(),
             sent: argument.message().unwrap_or_default() as f64 / 1e9,
             reply: None,
@@ -105,27 +105,26 @@ impl CoordinatorLink {
     }
 }
 
-/// Returns the name of a method without its service.
-fn short_name(method: &str) -> String {
+fn strip_service_name(method: &str) -> String {
     method.rsplit('.').next().unwrap_or(method).to_owned()
 }
 
-/// The connection of a worker.
+/// A worker's connection to the coordinator, which injects RPC faults.
 pub(crate) struct Connection {
     pub(crate) link: CoordinatorLink,
     pub(crate) worker: Arc<Program>,
     pub(crate) faults: Arc<Faults>,
     /// Whether the reply to a report may be delayed until after the next call of `done`.
-    pub(crate) holds_replies: bool,
+    pub(crate) delays_replies: bool,
     /// Whether the worker ran a task since its last call, so that the next is probably a report.
-    pub(crate) worked: Arc<AtomicBool>,
+    pub(crate) has_run_task: Arc<AtomicBool>,
     pub(crate) reports: TaskReports,
 }
 
 impl Transport for Connection {
     fn call(&self, method: MethodName<'_>, argument: Payload, _: Option<Instant>) -> Reply {
         let call = Call { method: method.to_string(), argument };
-        let is_report = self.worked.swap(false, Relaxed);
+        let is_report = self.has_run_task.swap(false, Relaxed);
         if is_report {
             self.reports.lock().push(call.clone());
             if let Some(stalls) = self.worker.machine.stalls.get() {
@@ -134,12 +133,12 @@ impl Transport for Connection {
         }
         if !self.faults.strike(if is_report { 3 } else { 15 }) {
             let reply = self.link.deliver_until(call, || self.faults.strike(150));
-            if is_report && self.holds_replies && labrt::rng().chance(1, 2) {
-                thread::sleep(DONE_INTERVAL);
+            if is_report && self.delays_replies && labrt::rng().chance(1, 2) {
+                thread::sleep(DONE_POLL_INTERVAL);
             }
             return reply;
         }
-        let name = short_name(&call.method);
+        let name = strip_service_name(&call.method);
         match labrt::rng().below(6) {
             // The call arrives twice.
             0 => {
@@ -172,7 +171,7 @@ pub(crate) struct RecordingTransport {
 impl Transport for RecordingTransport {
     fn call(&self, method: MethodName<'_>, argument: Payload, deadline: Option<Instant>) -> Reply {
         self.worker.crash_if_it_rewrote();
-        let name = short_name(method.as_str());
+        let name = strip_service_name(method.as_str());
         let reply = self.end.transport().call(method, argument, deadline)?;
         if reply.is_none() {
             self.worker.note(What::Unanswered(name));

@@ -1,4 +1,4 @@
-//! The interface for older hidden tests, whose `Plan` has the fields of [`OldPlan`].
+//! Runs MapReduce jobs for instructors' hidden tests that use the legacy job plan, [`OldPlan`].
 
 use std::path::Path;
 use std::sync::Arc;

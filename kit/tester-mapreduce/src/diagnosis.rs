@@ -26,13 +26,13 @@ pub(crate) struct Diagnosis {
     pub(crate) hint: Option<String>,
     /// The task that the report should show.
     pub(crate) task: Option<Task>,
-    /// The step whose line breaks the rule, if that is certain.
-    pub(crate) culprit: Option<usize>,
+    /// The step that breaks the rule, if that is certain.
+    pub(crate) blamed_step: Option<usize>,
 }
 
 impl Diagnosis {
     fn new(step: usize, text: String) -> Self {
-        Diagnosis { step, text, rule: None, hint: None, task: None, culprit: None }
+        Diagnosis { step, text, rule: None, hint: None, task: None, blamed_step: None }
     }
 
     fn rule(self, rule: Rule) -> Self {
@@ -55,30 +55,32 @@ impl Tasks<'_> {
     pub(crate) fn diagnose(&self, check: Option<&Check>) -> Option<Diagnosis> {
         let specific = match check {
             Some(Check::NoEnd) => return self.explain_hang(),
-            Some(Check::Repeats) => return self.repeated_task(),
+            Some(Check::Repeats) => return self.find_needless_retry(),
             Some(Check::Parallel) => return self.first_early_exit(),
             Some(Check::EarlyEnd(worker)) => return self.early_exit(*worker),
             Some(Check::Stray(name)) => return self.stray_file(name),
-            Some(Check::Missing(outputs)) => self.early_done().or(self.missing_output(outputs)),
-            Some(Check::Changed) => self.rewritten_file().or(self.changed_output()),
+            Some(Check::Missing(outputs)) => {
+                self.find_early_done().or(self.missing_output(outputs))
+            }
+            Some(Check::Changed) => self.find_rewrite().or(self.changed_output()),
             Some(Check::Lines) => self
-                .unreduced_key()
-                .or(self.removed_input())
-                .or(self.unreported_output())
-                .or(self.early_done())
-                .or(self.lost_output()),
+                .find_unreduced_key()
+                .or(self.find_removed_input())
+                .or(self.find_unreported_output())
+                .or(self.find_early_done())
+                .or(self.find_lost_output()),
             Some(Check::Status(who)) => self.explain_exit(*who),
             None => self.explain_exit(self.steps[self.journal.panic()?].who),
         };
         let others = [
-            self.rewritten_file(),
-            self.wrong_map(),
-            self.bad_read(),
-            self.early_reduce(),
-            self.wrong_reduce(),
+            self.find_rewrite(),
+            self.find_bad_map_call(),
+            self.find_bad_read(),
+            self.find_early_reduce(),
+            self.find_bad_reduce_call(),
         ];
         let first = others.into_iter().chain([specific]).flatten().min_by_key(|it| it.step)?;
-        match self.early_report().filter(|_| first.rule.is_none()) {
+        match self.find_early_report().filter(|_| first.rule.is_none()) {
             Some(cause) => Some(Diagnosis {
                 step: first.step,
                 text: format!("{};\n{}", cause.text, first.text),
@@ -94,7 +96,7 @@ impl Tasks<'_> {
     }
 
     /// Creates a diagnosis whose text starts with a step's time, process and source location.
-    fn error_by(&self, step: usize, action: &str) -> Diagnosis {
+    fn actor_error(&self, step: usize, action: &str) -> Diagnosis {
         self.error_at(
             step,
             &format!("{}{} {action}", self.steps[step].who, self.steps[step].in_line()),
@@ -109,24 +111,24 @@ impl Tasks<'_> {
         if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
             let action = format!("{ending} while it handled a call of the earlier job");
             return self
-                .stale_call_effect(end)
-                .or(Some(self.error_by(end, &action).rule(rule::EARLIER_JOB).hint_only()));
+                .find_stale_call(end)
+                .or(Some(self.actor_error(end, &action).rule(rule::EARLIER_JOB).hint_only()));
         }
-        let mut steps = self.steps_around(who, end);
+        let mut steps = self.steps_between_rpcs(who, end);
         // An earlier lookup of a missing file may have been intentional.
         steps.retain(|&step| self.steps[end].at - self.steps[step].at < 0.001);
         let status = match who {
             _ if !ending.is_failure() => None,
             Who::Coordinator => {
-                Some(self.error_by(end, &ending.to_string()).rule(rule::EXIT_STATUS))
+                Some(self.actor_error(end, &ending.to_string()).rule(rule::EXIT_STATUS))
             }
             _ => self.early_exit(who),
         };
-        self.missed_file(&steps).or(status)
+        self.explain_not_found(&steps).or(status)
     }
 
     /// Returns a process's steps between its last RPC before `step` and its next one.
-    fn steps_around(&self, who: Who, step: usize) -> Vec<usize> {
+    fn steps_between_rpcs(&self, who: Who, step: usize) -> Vec<usize> {
         let is_call =
             |it: &Step| it.who == who && it.call().is_some_and(|call| !self.is_heartbeat(call));
         let start = self.journal.last(step, is_call).unwrap_or(0);
@@ -135,7 +137,7 @@ impl Tasks<'_> {
     }
 
     /// Finds a call from the previous job that changed the coordinator's state before `step`.
-    fn stale_call_effect(&self, step: usize) -> Option<Diagnosis> {
+    fn find_stale_call(&self, step: usize) -> Option<Diagnosis> {
         let is_old = |index: &usize| self.steps[*index].who == Who::EarlierJob;
         let change = (0..step).filter(is_old).find(|&call| self.journal.effect(call).is_some())?;
         Some(
@@ -147,6 +149,6 @@ impl Tasks<'_> {
 }
 
 /// Returns the text that shares the longest prefix with `to`.
-fn most_similar<'a>(texts: impl Iterator<Item = &'a str>, to: &str) -> Option<&'a str> {
+fn closest_by_prefix<'a>(texts: impl Iterator<Item = &'a str>, to: &str) -> Option<&'a str> {
     texts.max_by_key(|text| text.bytes().zip(to.bytes()).take_while(|(a, b)| a == b).count())
 }

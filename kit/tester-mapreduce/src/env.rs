@@ -38,13 +38,12 @@ impl Faults {
 pub struct SimulatedEnv {
     id: u64,
     folder: PathBuf,
-    /// The workers that are running.
-    alive: Arc<Mutex<BTreeSet<u64>>>,
-    calls: AtomicU64,
+    live_workers: Arc<Mutex<BTreeSet<u64>>>,
+    call_count: AtomicU64,
     counters: Counters,
     faults: Arc<Faults>,
     /// Whether the worker has worked on a task since it last called the coordinator.
-    worked: Arc<AtomicBool>,
+    has_run_task: Arc<AtomicBool>,
 }
 
 impl SimulatedEnv {
@@ -52,23 +51,23 @@ impl SimulatedEnv {
     pub fn new(
         id: u64,
         folder: &Path,
-        alive: Arc<Mutex<BTreeSet<u64>>>,
+        live_workers: Arc<Mutex<BTreeSet<u64>>>,
         faults: Arc<Faults>,
     ) -> Self {
         SimulatedEnv {
             id,
             folder: folder.to_owned(),
-            alive,
-            calls: AtomicU64::new(0),
+            live_workers,
+            call_count: AtomicU64::new(0),
             counters: Counters::default(),
             faults,
-            worked: Arc::default(),
+            has_run_task: Arc::default(),
         }
     }
 
     /// Returns the flag that is set when the worker works on a task.
     pub fn worked(&self) -> Arc<AtomicBool> {
-        Arc::clone(&self.worked)
+        Arc::clone(&self.has_run_task)
     }
 }
 
@@ -86,7 +85,7 @@ impl Env for SimulatedEnv {
     }
 
     fn is_alive(&self, id: u64) -> bool {
-        self.alive.lock().contains(&id)
+        self.live_workers.lock().contains(&id)
     }
 
     fn write_file(&self, name: &str, data: &[u8]) {
@@ -122,7 +121,7 @@ impl Env for SimulatedEnv {
     }
 
     fn next_call(&self) -> u64 {
-        self.calls.fetch_add(1, Relaxed)
+        self.call_count.fetch_add(1, Relaxed)
     }
 
     fn counters(&self) -> &Counters {
@@ -130,7 +129,7 @@ impl Env for SimulatedEnv {
     }
 
     fn checkpoint(&self) {
-        self.worked.store(true, Relaxed);
+        self.has_run_task.store(true, Relaxed);
         // Simulate the time that it takes to write a file.
         thread::sleep(Duration::from_micros(labrt::rng().below(2000)));
         if !self.faults.strike(20) {

@@ -38,7 +38,7 @@ pub(crate) struct FileState {
     crash_countdown: Shared<Option<(Who, usize)>>,
     /// The descriptors that may hold a lock, and their owners.
     lock_owners: Shared<BTreeMap<i32, Who>>,
-    pub(crate) schedule: Shared<StallSchedule>,
+    pub(crate) stall_schedule: Shared<StallSchedule>,
 }
 
 impl FileState {
@@ -47,7 +47,7 @@ impl FileState {
             are_watched: are_watched(),
             crash_countdown: Shared::default(),
             lock_owners: Shared::default(),
-            schedule: Shared::default(),
+            stall_schedule: Shared::default(),
         }
     }
 
@@ -56,7 +56,6 @@ impl FileState {
         self.crash_countdown.with(|slot| *slot = Some((worker, point)));
     }
 
-    /// Returns whether the worker has reached that point.
     pub(crate) fn has_crashed(&self) -> bool {
         matches!(self.crash_countdown.get(), Some((_, 0)))
     }
@@ -97,7 +96,7 @@ impl Machine {
 #[allow(dead_code, reason = "not all platforms can watch files")]
 impl Program {
     /// Returns the short name of a file, if it belongs to the job or is a temporary one.
-    fn short_name(&self, path: &Path) -> Option<String> {
+    fn job_relative_name(&self, path: &Path) -> Option<String> {
         let inside = path.strip_prefix(&self.machine.folder).unwrap_or(path);
         let name = inside.strip_prefix(".").unwrap_or(inside);
         let is_ours = name.is_relative()
@@ -191,12 +190,12 @@ impl Program {
             written.writes.is_power_of_two().then(|| written.clone())
         });
         if let Some(Written { file, writes }) = written {
-            self.machine.journal.with(|journal| journal.writing.insert(self.who, file.inode));
+            self.machine.journal.with(|journal| journal.next_write.insert(self.who, file.inode));
             if writes == 1 {
                 self.stall_if_scheduled(StallPoint::BeforeFirstWrite, &file.name);
             }
             self.fault_point(|| format!("while it wrote {}", file.name));
-            self.machine.journal.with(|journal| journal.writing.remove(&self.who));
+            self.machine.journal.with(|journal| journal.next_write.remove(&self.who));
             self.record_file_op(Verb::Writes, file);
         }
     }

@@ -23,17 +23,17 @@ use crate::recording_app::RecordingApp;
 use crate::{Check, Coordinator, OnClose, Solution, report};
 
 labrt::thread_local! {
-    /// The number of jobs that this thread of a test has started.
+    /// The number of jobs that this test thread has started.
     static JOB_COUNT: Cell<u32> = Cell::new(0);
 }
 
 const PIDS_PER_JOB: u32 = 100_000;
 
 /// The time between two calls of `done`, and after the last one, as in `mrcoordinator`.
-pub(crate) const DONE_INTERVAL: Duration = Duration::from_secs(1);
+pub(crate) const DONE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Holds one worker at a time.
-pub(crate) enum Slot {
+pub(crate) enum WorkerSlot {
     /// The next worker starts at this time.
     Free(Instant),
     Taken(Arc<Program>, OnClose),
@@ -47,15 +47,14 @@ pub struct Job<'a> {
     pub(crate) plan: Plan,
     pub(crate) machine: Arc<Machine>,
     pub(crate) coordinator: Arc<Program>,
-    pub(crate) slots: Vec<Slot>,
+    pub(crate) slots: Vec<WorkerSlot>,
     pub(crate) workers: Vec<Arc<Program>>,
-    /// The ids of the workers that are running.
-    alive: Arc<Mutex<BTreeSet<u64>>>,
+    live_workers: Arc<Mutex<BTreeSet<u64>>>,
     faults: Arc<Faults>,
     reports: TaskReports,
     /// A message triggers the next call of `done` early.
     pub(crate) poll_done: Sender<()>,
-    /// The check that has failed, and where the threads waited then.
+    /// The failed check, and where the threads were blocked at that time.
     pub(crate) failure: Arc<Shared<(Option<Check>, Vec<String>)>>,
 }
 
@@ -106,7 +105,7 @@ impl<'a> Job<'a> {
             trap: Shared::new(plan.trap),
             written: Shared::default(),
             files: FileState::new(),
-            marked: Shared::default(),
+            marked_files: Shared::default(),
             stalls: Shared::default(),
         });
         let (coordinator, process) = Program::new(&machine, Who::Coordinator);
@@ -118,9 +117,9 @@ impl<'a> Job<'a> {
             site,
             machine,
             coordinator,
-            slots: (0..plan.workers).map(|_| Slot::Free(Instant::now())).collect(),
+            slots: (0..plan.workers).map(|_| WorkerSlot::Free(Instant::now())).collect(),
             workers: Vec::new(),
-            alive: Arc::default(),
+            live_workers: Arc::default(),
             faults: Faults::new(plan.faults),
             reports: TaskReports::default(),
             failure: Arc::default(),
@@ -164,12 +163,12 @@ impl<'a> Job<'a> {
             let machine = &program.machine;
             machine.coordinator.with(|slot| *slot = Some(Arc::clone(&coordinator)));
             while !poll_done(&program, &*coordinator) {
-                let _ = asked.recv_timeout(DONE_INTERVAL);
+                let _ = asked.recv_timeout(DONE_POLL_INTERVAL);
             }
             machine.record_output_read();
             let outputs = machine.outputs();
             machine.at_done.with(|slot| *slot = Some(outputs));
-            thread::sleep(DONE_INTERVAL);
+            thread::sleep(DONE_POLL_INTERVAL);
             program.end(Ending::Returned);
         });
     }
@@ -210,10 +209,10 @@ impl<'a> Job<'a> {
         let Some(coordinator) = self.machine.coordinator.get() else { return };
         let is_over = self.machine.is_job_over();
         for slot in 0..self.slots.len() {
-            self.slots[slot] = match std::mem::replace(&mut self.slots[slot], Slot::Closed) {
-                Slot::Free(_) if is_over => Slot::Closed,
-                Slot::Free(due) if due <= Instant::now() => self.start_worker(&coordinator),
-                Slot::Taken(worker, close) if worker.has_ended() => {
+            self.slots[slot] = match std::mem::replace(&mut self.slots[slot], WorkerSlot::Closed) {
+                WorkerSlot::Free(_) if is_over => WorkerSlot::Closed,
+                WorkerSlot::Free(due) if due <= Instant::now() => self.start_worker(&coordinator),
+                WorkerSlot::Taken(worker, close) if worker.has_ended() => {
                     self.on_worker_exit(&worker, close)
                 }
                 unchanged => unchanged,
@@ -222,17 +221,17 @@ impl<'a> Job<'a> {
     }
 
     /// Cleans up after a worker, and returns the new state of its slot.
-    fn on_worker_exit(&self, worker: &Program, close: OnClose) -> Slot {
-        self.alive.lock().remove(&thread::Program::id(worker).into());
+    fn on_worker_exit(&self, worker: &Program, close: OnClose) -> WorkerSlot {
+        self.live_workers.lock().remove(&thread::Program::id(worker).into());
         // Sockets reveal that a worker is gone, but other networks may not. Test both cases.
         if !self.coordinator.has_ended() && (self.plan.is_twin || labrt::rng().chance(1, 2)) {
             self.spawn_in_coordinator(close);
         }
         match (self.plan.is_twin, self.is_crash_test()) {
-            (true, false) => Slot::Closed,
-            (true, true) => Slot::Free(Instant::now()),
+            (true, false) => WorkerSlot::Closed,
+            (true, true) => WorkerSlot::Free(Instant::now()),
             (false, _) => {
-                Slot::Free(Instant::now() + Duration::from_millis(labrt::rng().below(1000)))
+                WorkerSlot::Free(Instant::now() + Duration::from_millis(labrt::rng().below(1000)))
             }
         }
     }
@@ -243,17 +242,17 @@ impl<'a> Job<'a> {
     }
 
     /// Simulates the `mrworker` binary.
-    fn start_worker(&mut self, coordinator: &Arc<dyn Coordinator>) -> Slot {
+    fn start_worker(&mut self, coordinator: &Arc<dyn Coordinator>) -> WorkerSlot {
         let who = Who::Worker(self.workers.len() + 1);
         let (worker, process) = Program::new(&self.machine, who);
         self.workers.push(Arc::clone(&worker));
         self.machine.journal.with(|journal| journal.workers += 1);
         let id = thread::Program::id(&*worker).into();
-        self.alive.lock().insert(id);
+        self.live_workers.lock().insert(id);
         let env = SimulatedEnv::new(
             id,
             &self.machine.folder,
-            Arc::clone(&self.alive),
+            Arc::clone(&self.live_workers),
             Arc::clone(&self.faults),
         );
         let (service, on_close) = coordinator.connect();
@@ -261,8 +260,8 @@ impl<'a> Job<'a> {
             link: self.connect_caller(who, service),
             worker: Arc::clone(&worker),
             faults: Arc::clone(&self.faults),
-            holds_replies: self.plan.faults > 0,
-            worked: env.worked(),
+            delays_replies: self.plan.faults > 0,
+            has_run_task: env.worked(),
             reports: Arc::clone(&self.reports),
         });
         let end = self.plan.walk.as_ref().map_or(end.clone(), |faults| faults.wrap(&end));
@@ -279,7 +278,7 @@ impl<'a> Job<'a> {
         };
         // The worker may crash before `go` returns, so this thread stays out of its process.
         thread::go(who.to_string(), move || process.run(main));
-        Slot::Taken(worker, on_close)
+        WorkerSlot::Taken(worker, on_close)
     }
 
     /// Returns whether a worker has triggered the plan's [`Trap`](crate::Trap).

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 /// A call that takes this many seconds to arrive, or to get its reply, is late.
-pub(crate) const LATE_SECS: f64 = 0.1;
+pub(crate) const LATE_CALL_SECS: f64 = 0.1;
 
 /// The actor that performs a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -44,7 +44,7 @@ impl fmt::Display for Who {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
     Returned,
-    /// The status, or `None` for `abort`, and the line.
+    /// The exit status (`None` for `abort`) and the call site.
     Exited(Option<i32>, String),
     Panicked,
     /// The test crashed the process. The text says when.
@@ -195,7 +195,7 @@ impl Step {
         self.line().map(|line| format!(" ({line})")).unwrap_or_default()
     }
 
-    /// Returns the name that the step gives to a file.
+    /// Returns the name of the file that the step creates, or the target of its rename.
     pub fn made(&self) -> Option<&str> {
         let (verb, file) = self.file()?;
         matches!(verb, Verb::Creates | Verb::Renames(_)).then_some(&file.name)
@@ -248,9 +248,9 @@ pub struct Journal {
     /// The numbers of the outputs that were missing at the latest check.
     pub(crate) missing: Vec<usize>,
     /// The inode that each process is about to write. After a crash, the entry stays.
-    pub(crate) writing: BTreeMap<Who, u64>,
+    pub(crate) next_write: BTreeMap<Who, u64>,
     /// The step at which the test has found a file that was rewritten in place, and its name.
-    pub(crate) rewritten: Option<(usize, String)>,
+    pub(crate) detected_rewrite: Option<(usize, String)>,
 }
 
 /// Returns the run's time in seconds, without side effects.
@@ -261,7 +261,7 @@ pub(crate) fn now() -> f64 {
 impl Journal {
     /// Adds a step of the calling thread, also to the trace of a recorded run. Returns its index.
     pub fn add(&mut self, who: Who, what: What) -> usize {
-        // A backtrace takes time, and the other steps are frequent or never cited.
+        // Backtraces are slow, so skip steps that are frequent or that reports never cite.
         let has_line = match &what {
             What::File(verb, _) => *verb != Verb::Closes && who != Who::Test,
             What::Maps(..) => true,
@@ -310,7 +310,7 @@ impl Journal {
         let follows_other =
             self.last(index, is_call).and_then(replied).is_some_and(|at| at > arrived);
         let next = self.next(index + 1, is_call).map_or(f64::MAX, |next| self.steps[next].at);
-        if follows_other || replied(index)? > next.min(arrived + LATE_SECS) {
+        if follows_other || replied(index)? > next.min(arrived + LATE_CALL_SECS) {
             return None;
         }
         self.steps[before].state().zip(self.steps[after].state())

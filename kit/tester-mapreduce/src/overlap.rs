@@ -1,4 +1,4 @@
-//! Interleaves the file operations of two attempts of one task.
+//! Interleaves the file operations of two workers that run the same MapReduce task.
 //!
 //! One attempt writes a file and stalls. The other opens its own file, and stalls before it writes.
 //! Then the first attempt finishes. If both files are the same, it publishes a truncated one.
@@ -11,7 +11,7 @@ use crate::publishing::note_interception;
 use crate::short_job::short_job;
 use crate::{Job, Program, Site, Solution, Who};
 
-/// The most files of a worker that are tried. A worker that reopens a log has many.
+/// How many of a worker's files are tried. A worker that reopens a log has many.
 const MAX_FILES: usize = 8;
 
 /// The longest stall. It outlasts a task's ten seconds, but the other attempt may need a lock that
@@ -29,15 +29,15 @@ pub(crate) enum StallPoint {
 /// The stalls of a job. Starting one ends the previous one.
 #[derive(Default)]
 pub(crate) struct StallSchedule {
-    /// The point of each remaining stall, and how often workers pass this point first.
+    /// The point of each remaining stall, and how many visits of that point to skip first.
     remaining: Vec<(StallPoint, usize)>,
-    stalled: Option<Who>,
+    stalled_worker: Option<Who>,
 }
 
 impl StallSchedule {
     fn begins_stall(&mut self, who: Who, point: StallPoint) -> bool {
         let Some((next, skips)) = self.remaining.first_mut() else { return false };
-        if *next != point || who == Who::Coordinator || self.stalled == Some(who) {
+        if *next != point || who == Who::Coordinator || self.stalled_worker == Some(who) {
             return false;
         }
         if *skips > 0 {
@@ -45,7 +45,7 @@ impl StallSchedule {
             return false;
         }
         self.remaining.remove(0);
-        self.stalled = Some(who);
+        self.stalled_worker = Some(who);
         true
     }
 }
@@ -53,7 +53,7 @@ impl StallSchedule {
 impl Program {
     /// Stalls the calling thread if the job's schedule says so.
     pub(crate) fn stall_if_scheduled(&self, point: StallPoint, file: &str) {
-        let schedule = &self.machine.files.schedule;
+        let schedule = &self.machine.files.stall_schedule;
         if labrt::thread::panicking() || !schedule.with(|it| it.begins_stall(self.who, point)) {
             return;
         }
@@ -64,7 +64,7 @@ impl Program {
         };
         self.note_fault(format!("stalled {when} {file}"));
         let deadline = time::peek() + MAX_STALL;
-        while schedule.with(|it| it.stalled == Some(self.who))
+        while schedule.with(|it| it.stalled_worker == Some(self.who))
             && !self.machine.is_job_over()
             && time::peek() < deadline
         {
@@ -81,7 +81,8 @@ pub fn overlap_attempts(test: &Context, solution: Solution) {
     let site = Site::new(test);
     for first in 0..MAX_FILES {
         for second in 0..MAX_FILES {
-            match run(&site, solution, &[(AfterFirstWrite, first), (BeforeFirstWrite, second)]) {
+            match run_job(&site, solution, &[(AfterFirstWrite, first), (BeforeFirstWrite, second)])
+            {
                 // The first worker has no more files.
                 0 => return,
                 // The second worker has no more files.
@@ -90,17 +91,17 @@ pub fn overlap_attempts(test: &Context, solution: Solution) {
             }
             // A coordinator may accept only the latest attempt, so the attempts swap roles.
             let swapped = [(BeforeOpen, first), (AfterFirstWrite, second), (BeforeFirstWrite, 0)];
-            run(&site, solution, &swapped);
+            run_job(&site, solution, &swapped);
         }
     }
     test.print(&format!("  tried only the first {MAX_FILES} files"));
 }
 
 /// Runs and checks a job with one task in each phase. Returns how many of the stalls happened.
-fn run(site: &Site, solution: Solution, stalls: &[(StallPoint, usize)]) -> usize {
+fn run_job(site: &Site, solution: Solution, stalls: &[(StallPoint, usize)]) -> usize {
     let (folder, plan) = short_job(1, 2, Box::new(|_, _, _| {}));
     let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
-    job.machine.files.schedule.with(|schedule| schedule.remaining = stalls.to_vec());
+    job.machine.files.stall_schedule.with(|schedule| schedule.remaining = stalls.to_vec());
     job.check();
-    stalls.len() - job.machine.files.schedule.with(|schedule| schedule.remaining.len())
+    stalls.len() - job.machine.files.stall_schedule.with(|schedule| schedule.remaining.len())
 }

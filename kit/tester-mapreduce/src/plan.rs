@@ -23,7 +23,7 @@ pub struct Site {
 impl Site {
     /// Creates a site with a reliable network.
     pub fn new(test: &Context) -> Self {
-        // Each job has its own limit.
+        // Disable the test's time limit in effect: each job has its own.
         test.set_limit(Duration::from_secs(36_000));
         Site { test: test.clone(), network: TestNetwork::new(test, Net::Reliable), number: 0 }
     }

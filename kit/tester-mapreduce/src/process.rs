@@ -18,7 +18,7 @@ use crate::journal::{Ending, Journal, What, Who};
 use crate::outputs::Outputs;
 use crate::plan::FileMode;
 use crate::publishing::MarkedFiles;
-use crate::races::Stalls;
+use crate::races::StallInjector;
 
 /// The state that the processes of a job share.
 pub struct Machine {
@@ -44,8 +44,8 @@ pub struct Machine {
     pub written: Shared<BTreeMap<i32, Written>>,
     pub(crate) mode: FileMode,
     pub(crate) files: FileState,
-    pub(crate) marked: Shared<Option<MarkedFiles>>,
-    pub(crate) stalls: Shared<Option<Arc<Stalls>>>,
+    pub(crate) marked_files: Shared<Option<MarkedFiles>>,
+    pub(crate) stalls: Shared<Option<Arc<StallInjector>>>,
 }
 
 impl Machine {
@@ -89,7 +89,7 @@ pub struct Program {
     /// `None` once the process has ended.
     process: Shared<Option<Process>>,
     /// How the process ended, and the outputs at that moment.
-    end: Shared<Option<(Ending, Outputs)>>,
+    exit: Shared<Option<(Ending, Outputs)>>,
 }
 
 impl Program {
@@ -97,7 +97,7 @@ impl Program {
     pub fn new(machine: &Arc<Machine>, who: Who) -> (Arc<Self>, Process) {
         let machine = Arc::clone(machine);
         let program =
-            Arc::new(Program { who, machine, process: Shared::new(None), end: Shared::new(None) });
+            Arc::new(Program { who, machine, process: Shared::new(None), exit: Shared::new(None) });
         let process = Process::of(Arc::clone(&program) as _);
         program.process.with(|slot| *slot = Some(process.clone()));
         (program, process)
@@ -127,7 +127,7 @@ impl Program {
 
     /// Returns how the process ended, and the outputs at that moment.
     pub fn ending(&self) -> Option<(Ending, Outputs)> {
-        self.end.get()
+        self.exit.get()
     }
 
     /// Ends the process. Its threads stop when they block, so a caller among them must block next.
@@ -135,7 +135,7 @@ impl Program {
         self.note(What::Ends(ending.clone()));
         if let Some(process) = self.process.with(Option::take) {
             let outputs = self.machine.outputs();
-            self.end.with(|end| *end = Some((ending, outputs)));
+            self.exit.with(|exit| *exit = Some((ending, outputs)));
             self.machine.is_coordinator_gone.with(|it| *it |= self.who == Who::Coordinator);
             self.release_file_locks();
             process.kill();

@@ -1,4 +1,4 @@
-//! Checks that workers publish their files atomically.
+//! Checks that MapReduce workers publish their files atomically.
 
 mod rewrite_detection;
 
@@ -12,7 +12,7 @@ use crate::{Job, Program, Site, Solution, Who, are_watched};
 pub(crate) use rewrite_detection::MarkedFiles;
 
 /// How long a late map attempt has the files to itself.
-const EXCLUSIVE_PERIOD: Duration = Duration::from_secs(2);
+const LATE_WRITER_WINDOW: Duration = Duration::from_secs(2);
 
 /// The largest number of crash points in a job. A worker that writes a log has many.
 const MAX_CRASH_POINTS: usize = 40;
@@ -80,7 +80,7 @@ fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) 
             resume(worker);
         } else if phase == Phase::Reduce {
             // The other reduce tasks read their files after the late attempt.
-            thread::sleep(2 * EXCLUSIVE_PERIOD);
+            thread::sleep(2 * LATE_WRITER_WINDOW);
         }
     })
 }

@@ -1,4 +1,4 @@
-//! Finds races in the coordinator by systematic stalls.
+//! Finds races in the MapReduce coordinator by stalling its threads at each call site in turn.
 //!
 //! A short job with late tasks runs once for each call site at which the coordinator locks,
 //! unlocks, uses an atomic, sends or starts a thread. While a thread stalls there, the late attempt
@@ -16,7 +16,7 @@ use tester::{Context, finding};
 
 use crate::short_job::{Phase, short_job};
 use crate::{Check, Job, Program, Site, Solution};
-pub(crate) use stalls::Stalls;
+pub(crate) use stalls::StallInjector;
 
 /// A timer that began with the task fires just after this time.
 const BEFORE_TASK_TIMEOUT: Duration = Duration::from_millis(9_995);
@@ -28,7 +28,7 @@ const TASK_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(4);
 
 /// A late attempt ends after this time, even if no thread has stalled.
-const MAX_HANG: Duration = Duration::from_secs(16);
+const MAX_HANG_TIME: Duration = Duration::from_secs(16);
 
 /// For how long after the start the requests for tasks can be stalled.
 const STARTUP_WINDOW: Duration = Duration::from_millis(500);
@@ -53,13 +53,13 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         Rival::EndOfPhase => (2, 2, Duration::from_millis(1500)),
         Rival::OtherCalls => (2, 4, Duration::from_millis(20)),
     };
-    explore_targets((None, BEFORE_TASK_TIMEOUT), |(target, hang_time)| {
-        let stalls = Stalls::new(target, length, rival == Rival::OtherCalls);
-        let was_early = Arc::new(Shared::new(false));
+    try_each_stall_point((None, BEFORE_TASK_TIMEOUT), |(target, hang_time)| {
+        let stalls = StallInjector::new(target, length, rival == Rival::OtherCalls);
+        let ended_early = Arc::new(Shared::new(false));
         let timing = AttemptTiming {
             rival,
             hang_time,
-            was_early: Arc::clone(&was_early),
+            ended_early: Arc::clone(&ended_early),
             stalls: Arc::clone(&stalls),
             attempts: Shared::default(),
         };
@@ -72,7 +72,7 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
         stalls.inject(&job);
         job.check();
         let mut targets = Vec::new();
-        if was_early.get() && hang_time == BEFORE_TASK_TIMEOUT {
+        if ended_early.get() && hang_time == BEFORE_TASK_TIMEOUT {
             targets.push((target, TASK_TIMEOUT));
         }
         targets.extend(stalls.finish().into_iter().map(|point| (Some(point), BEFORE_TASK_TIMEOUT)));
@@ -84,8 +84,8 @@ pub fn stall_everywhere(test: &Context, solution: Solution, rival: Rival) {
 /// and no two may get the same task.
 pub fn stall_first_requests(test: &Context, solution: Solution) {
     let site = Site::new(test);
-    explore_targets(None, |target| {
-        let stalls = Stalls::new(target, Duration::from_millis(20), false);
+    try_each_stall_point(None, |target| {
+        let stalls = StallInjector::new(target, Duration::from_millis(20), false);
         let deadline = time::peek() + STARTUP_WINDOW;
         stalls.allow_until(deadline);
         let begun = Arc::new(Shared::new(Vec::new()));
@@ -112,7 +112,7 @@ pub fn stall_first_requests(test: &Context, solution: Solution) {
 }
 
 /// Runs a job without a stall, and then one for each target that any job has reached.
-fn explore_targets<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
+fn try_each_stall_point<T: Copy + PartialEq>(no_stall: T, run: impl Fn(T) -> Vec<T>) {
     let mut targets = vec![no_stall];
     let mut tried = 0;
     while let Some(&target) = targets.get(tried) {
@@ -131,8 +131,8 @@ struct AttemptTiming {
     /// How long a late attempt hangs before a stall can end it.
     hang_time: Duration,
     /// Whether a stall has ended such an attempt when the task may not have expired yet.
-    was_early: Arc<Shared<bool>>,
-    stalls: Arc<Stalls>,
+    ended_early: Arc<Shared<bool>>,
+    stalls: Arc<StallInjector>,
     /// For each phase, the task and the start time of each attempt.
     attempts: Shared<[Vec<(String, Duration)>; 2]>,
 }
@@ -151,11 +151,11 @@ impl AttemptTiming {
             (_, true, 1) => {
                 worker.note_fault("hung in its task for ten seconds".to_owned());
                 thread::sleep(self.hang_time);
-                self.wait_for_race(phase, task, begin + MAX_HANG);
+                self.wait_for_race(phase, task, begin + MAX_HANG_TIME);
                 if time::peek() < begin + TASK_TIMEOUT + POLL_INTERVAL
                     && self.attempt_count(phase, task) == 1
                 {
-                    self.was_early.with(|was_early| *was_early = true);
+                    self.ended_early.with(|ended_early| *ended_early = true);
                 }
             }
             (Rival::Timer, false, 1) => thread::sleep(Duration::from_secs(9)),

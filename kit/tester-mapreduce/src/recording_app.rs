@@ -8,7 +8,6 @@ use mrapps::{App, Combiner, Env, Sink, Values};
 use crate::journal::What;
 use crate::process::Program;
 
-/// The application of one worker.
 pub(crate) struct RecordingApp {
     pub(crate) app: Arc<dyn App>,
     pub(crate) worker: Arc<Program>,

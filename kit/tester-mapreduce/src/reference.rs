@@ -1,4 +1,4 @@
-//! Computes a MapReduce job's expected output by calling the application directly.
+//! Computes a MapReduce job's expected output sequentially, without the library under test.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -18,7 +18,7 @@ impl Sink for ValuesByKey {
 }
 
 /// Calls Map for all inputs. Their names are relative to `folder`.
-fn map(app: &dyn App, folder: &Path, inputs: &[String]) -> ValuesByKey {
+fn map_inputs(app: &dyn App, folder: &Path, inputs: &[String]) -> ValuesByKey {
     let (env, mut pairs) = (SequentialEnv::default(), ValuesByKey::default());
     for input in inputs {
         let text = fs::read_to_string(folder.join(input)).expect("an input");
@@ -30,20 +30,20 @@ fn map(app: &dyn App, folder: &Path, inputs: &[String]) -> ValuesByKey {
     pairs
 }
 
-/// Returns the reduce task of each key.
+/// Returns the reduce tasks that have at least one key.
 pub fn tasks_with_keys(
     app: &dyn App,
     folder: &Path,
     inputs: &[String],
     reduces: usize,
 ) -> BTreeSet<usize> {
-    map(app, folder, inputs).0.keys().map(|key| app.partition(key, reduces)).collect()
+    map_inputs(app, folder, inputs).0.keys().map(|key| app.partition(key, reduces)).collect()
 }
 
 /// Returns the lines that a job must write, sorted.
 pub fn reference(app: &dyn App, folder: &Path, inputs: &[String]) -> Vec<String> {
     let env = SequentialEnv::default();
-    let pairs = map(app, folder, inputs);
+    let pairs = map_inputs(app, folder, inputs);
     let line = |(key, values): (&String, &Vec<String>)| {
         let values = values.iter().map(|value| (value.as_str(), 1));
         format!("{key} {}", app.reduce(&env, key, Values::new(values)))

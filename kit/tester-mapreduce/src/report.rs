@@ -11,16 +11,16 @@ use tester::programs::{Account, shorten};
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
-use crate::journal::{Call, Ending, Journal, LATE_SECS, Step, What, Who};
+use crate::journal::{Call, Ending, Journal, LATE_CALL_SECS, Step, What, Who};
 use crate::outputs::ranges;
 use crate::plan::FileMode;
 use crate::process::Machine;
 use crate::rule;
 use crate::tasks::{Attempt, Task, Tasks};
 
-const MAX_ATTEMPTS: usize = 4;
-const MAX_STEPS: usize = 6;
-const MAX_LINES: usize = 4;
+const SHOWN_ATTEMPTS: usize = 4;
+const SHOWN_STEPS: usize = 6;
+const SHOWN_LINES: usize = 4;
 
 /// How many characters to keep at each end of a printed line, a message and the coordinator's
 /// state.
@@ -48,7 +48,7 @@ pub(crate) fn build(
     lines.extend(view.printed_lines());
     lines.extend(view.format_outcome());
     if view.is_hang {
-        lines.extend(BTreeSet::from_iter(threads).into_iter().take(MAX_LINES).cloned());
+        lines.extend(BTreeSet::from_iter(threads).into_iter().take(SHOWN_LINES).cloned());
     }
     if !are_watched() {
         lines.push("the tests cannot watch files on this platform, so this report has none".into());
@@ -56,7 +56,7 @@ pub(crate) fn build(
             lines.push("here, a `File::lock` that must wait blocks the whole simulation".into());
         }
     }
-    // The name of the folder is long, and so are random numbers.
+    // Abbreviate the job's folder and long random numbers.
     let short = |line: &str| plain(&line.replace(&*machine.folder.to_string_lossy(), "."));
     let mut report =
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
@@ -73,7 +73,7 @@ pub(crate) fn build(
             report.rule = Some(rule.name());
             report.sentence = rule.1;
         }
-        report.place = error.culprit.and_then(|step| journal.steps[step].line());
+        report.place = error.blamed_step.and_then(|step| journal.steps[step].line());
         report.fact = error.text.lines().map(short).collect();
     }
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
@@ -107,7 +107,7 @@ impl<'a> ReportView<'a> {
         let mut attempts = Vec::new();
         if let Some(task) = error.and_then(|error| error.task) {
             attempts.extend(
-                tasks.attempts_of(task).filter(|it| it.start < steps.len()).take(MAX_ATTEMPTS),
+                tasks.attempts_of(task).filter(|it| it.start < steps.len()).take(SHOWN_ATTEMPTS),
             );
         }
         let mut actors = BTreeSet::from_iter(attempts.iter().map(|attempt| attempt.worker));
@@ -127,25 +127,25 @@ impl<'a> ReportView<'a> {
             let during = (index..self.steps.len()).take_while(|&it| self.steps[it].at < until);
             let mut lines = vec![self.step_text(index)];
             lines.extend(
-                during.filter(|&it| self.can_race(it)).take(2).map(|it| self.step_text(it)),
+                during.filter(|&it| self.is_completion(it)).take(2).map(|it| self.step_text(it)),
             );
             if lines.len() > 1 {
-                return section(
+                return with_title(
                     "a stall by the test, and what other threads did meanwhile:",
                     lines,
                 );
             }
             if recent.is_empty()
-                && self.steps.last().is_some_and(|last| last.at < until + LATE_SECS)
+                && self.steps.last().is_some_and(|last| last.at < until + LATE_CALL_SECS)
             {
                 recent = lines;
             }
         }
-        section("a stall by the test:", recent)
+        with_title("a stall by the test:", recent)
     }
 
     /// Returns whether a step is a report, a duplicate of one, or the end of the job.
-    fn can_race(&self, index: usize) -> bool {
+    fn is_completion(&self, index: usize) -> bool {
         let Tasks { attempts, steps, .. } = self.tasks;
         let mut reports = attempts.iter().filter_map(|it| steps[it.report?].call());
         match &steps[index].what {
@@ -187,14 +187,14 @@ impl<'a> ReportView<'a> {
                 lines.push(format!(
                     "  {:width$}  {}",
                     tasks.name(attempt.task),
-                    self.row_text(attempt)
+                    self.attempt_row(attempt)
                 ));
             }
         }
         lines
     }
 
-    fn row_text(&self, attempt: &Attempt<'_>) -> String {
+    fn attempt_row(&self, attempt: &Attempt<'_>) -> String {
         let steps = self.tasks.steps;
         let end = self.tasks.journal.end_of(attempt.worker);
         let outcome = match (attempt.report.and_then(|report| steps[report].call()), end) {
@@ -248,7 +248,7 @@ impl<'a> ReportView<'a> {
         chosen.extend(changing.iter().chain(latest.get(1)).chain(faults.first()));
         let mut shown = BTreeSet::new();
         for index in chosen {
-            if shown.len() < MAX_STEPS && index < end {
+            if shown.len() < SHOWN_STEPS && index < end {
                 shown.insert(index);
             }
         }
@@ -258,7 +258,7 @@ impl<'a> ReportView<'a> {
             let change = self.state_diff(index).filter(|_| self.steps[index].call().is_some());
             lines.extend(change.map(|change| format!("{:11}then: {change}", "")));
         }
-        section("some calls and faults:", lines)
+        with_title("some calls and faults:", lines)
     }
 
     /// Describes how a step changed the coordinator's state.
@@ -297,7 +297,7 @@ impl<'a> ReportView<'a> {
         };
         let reply = match &call.reply {
             None => "no reply".to_owned(),
-            Some((at, reply)) if at - arrived > LATE_SECS => {
+            Some((at, reply)) if at - arrived > LATE_CALL_SECS => {
                 format!("({}) at {at:.3}", brief(reply))
             }
             Some((_, reply)) => format!("({})", brief(reply)),
@@ -307,7 +307,7 @@ impl<'a> ReportView<'a> {
         if earlier.iter().any(|other| other.sent == call.sent && other.argument == call.argument) {
             return format!("{text}; a duplicate of its call of {:.3}", call.sent);
         }
-        if arrived - call.sent > LATE_SECS {
+        if arrived - call.sent > LATE_CALL_SECS {
             return format!("{text}; sent at {:.3}", call.sent);
         }
         match earlier.iter().filter(|other| reply_key(other) == reply_key(call)).count() {
@@ -316,7 +316,6 @@ impl<'a> ReportView<'a> {
         }
     }
 
-    /// Returns the coordinator's last state.
     fn format_state(&self) -> Option<String> {
         let state = self.steps.iter().rev().find_map(Step::state)?;
         Some(format!("the coordinator: {}", without_middle(&shorten(&plain(state)), STATE_CHARS)))
@@ -329,14 +328,14 @@ impl<'a> ReportView<'a> {
         for Step { at, who, what, .. } in self.steps.iter().rev() {
             if let What::Prints(line) = what
                 && (*who == Who::Coordinator || self.actors.contains(who))
-                && lines.len() < MAX_LINES
+                && lines.len() < SHOWN_LINES
                 && seen.insert(line)
             {
                 let line = without_middle(&plain(line), LINE_CHARS);
                 lines.insert(0, format!("{at:9.3}  {who}: {line}"));
             }
         }
-        section("the last printed lines (--nocapture shows all):", lines)
+        with_title("the last printed lines (--nocapture shows all):", lines)
     }
 
     /// Describes which outputs exist, what `done` returned, and how each process ended.
@@ -383,8 +382,8 @@ fn reply_key(call: &Call) -> (&str, Option<&str>) {
     (&call.method, call.reply.as_ref().map(|(_, reply)| reply.as_str()))
 }
 
-/// Puts a title before lines, if there are any.
-fn section(title: &str, mut lines: Vec<String>) -> Vec<String> {
+/// Prepends a title, unless there are no lines.
+fn with_title(title: &str, mut lines: Vec<String>) -> Vec<String> {
     if !lines.is_empty() {
         lines.insert(0, title.to_owned());
     }

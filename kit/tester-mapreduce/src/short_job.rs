@@ -1,4 +1,4 @@
-//! A minimal word count, in which a test decides how long each attempt takes.
+//! A minimal word-count job, with a hook that lets a test delay each task attempt.
 
 use std::fs;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ pub(crate) type AttemptHook = Box<dyn Fn(&Program, Phase, &str) + Send + Sync>;
 struct WordCount(AttemptHook);
 
 impl WordCount {
-    fn begin(&self, env: &dyn Env, phase: Phase, task: &str) {
+    fn begin_attempt(&self, env: &dyn Env, phase: Phase, task: &str) {
         // The test also calls the application, for the expected output.
         if let Some(worker) = Program::current() {
             self.0(&worker, phase, task);
@@ -35,14 +35,14 @@ impl App for WordCount {
     }
 
     fn map(&self, env: &dyn Env, file: &str, contents: &str, sink: &mut dyn Sink) {
-        self.begin(env, Phase::Map, file);
+        self.begin_attempt(env, Phase::Map, file);
         for word in contents.split(' ') {
             sink.emit(word, "1");
         }
     }
 
     fn reduce(&self, env: &dyn Env, key: &str, values: Values<'_>) -> String {
-        self.begin(env, Phase::Reduce, key);
+        self.begin_attempt(env, Phase::Reduce, key);
         values.count().to_string()
     }
 }

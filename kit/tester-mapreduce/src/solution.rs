@@ -1,5 +1,5 @@
-//! The interface to the code under test. It has no type parameters, so an edit of that code does
-//! not compile this crate again.
+//! The interface to the MapReduce library under test. It has no type parameters, so editing that
+//! library does not recompile this crate.
 
 use std::any::Any;
 use std::path::Path;

@@ -11,17 +11,17 @@ pub(crate) enum Task {
     Reduce(usize),
 }
 
-/// One worker's work on a task. The numbers are indices of steps.
+/// One worker's execution of a task. `start` and `report` are indices of journal steps.
 pub(crate) struct Attempt<'a> {
     pub(crate) task: Task,
     pub(crate) worker: Who,
     /// The first call of Map or Reduce.
     pub(crate) start: usize,
-    /// The time of the latest return from one of them, unless the worker is in the next call.
+    /// When Map or Reduce last returned; `None` while a call is in progress.
     computed_at: Option<f64>,
-    /// The worker's first call after that. If that is lost, only the same method counts.
+    /// The worker's first RPC after computing. If it is lost, only a retry of its method counts.
     pub(crate) report: Option<usize>,
-    lost_method: Option<&'a str>,
+    lost_rpc: Option<&'a str>,
     /// The keys for which it has called Reduce.
     pub(crate) keys: BTreeSet<&'a str>,
 }
@@ -29,7 +29,7 @@ pub(crate) struct Attempt<'a> {
 impl Attempt<'_> {
     fn new(task: Task, worker: Who, start: usize) -> Self {
         let keys = BTreeSet::new();
-        Attempt { task, worker, start, computed_at: None, report: None, lost_method: None, keys }
+        Attempt { task, worker, start, computed_at: None, report: None, lost_rpc: None, keys }
     }
 }
 
@@ -38,8 +38,8 @@ pub(crate) struct Tasks<'a> {
     pub(crate) steps: &'a [Step],
     pub(crate) attempts: Vec<Attempt<'a>>,
     /// The values of each key, from the first call of Map for each input.
-    pub(crate) emitted: BTreeMap<&'a str, Vec<&'a str>>,
-    /// Whether each call of Map for an input has emitted the same, and no combiner has run.
+    pub(crate) map_output: BTreeMap<&'a str, Vec<&'a str>>,
+    /// Whether all Map calls for an input emitted the same pairs, and no combiner has run.
     pub(crate) are_values_known: bool,
     /// The method and the argument of each call that a worker has made while it computed.
     heartbeats: BTreeSet<(&'a str, &'a str)>,
@@ -51,7 +51,7 @@ impl<'a> Tasks<'a> {
             journal,
             steps: &journal.steps,
             attempts: Vec::new(),
-            emitted: BTreeMap::new(),
+            map_output: BTreeMap::new(),
             are_values_known: !journal.has_combined,
             heartbeats: heartbeats(&journal.steps),
         };
@@ -64,7 +64,7 @@ impl<'a> Tasks<'a> {
             }
         }
         for (key, value) in pairs_of_inputs.into_values().flatten() {
-            tasks.emitted.entry(key).or_default().push(value);
+            tasks.map_output.entry(key).or_default().push(value);
         }
         tasks
     }
@@ -102,11 +102,11 @@ impl<'a> Tasks<'a> {
             _ if attempt.report.is_some() => {}
             _ if attempt.computed_at.is_none_or(|computed_at| at < computed_at) => {}
             What::Unanswered(method) if self.heartbeats.iter().all(|(beat, _)| beat != method) => {
-                attempt.lost_method.get_or_insert(method);
+                attempt.lost_rpc.get_or_insert(method);
             }
             What::Call(call) if !self.heartbeats.contains(&(&call.method, &call.argument)) => {
                 attempt.report =
-                    attempt.lost_method.is_none_or(|lost| lost == call.method).then_some(index);
+                    attempt.lost_rpc.is_none_or(|lost| lost == call.method).then_some(index);
             }
             _ => {}
         }
@@ -117,7 +117,7 @@ impl<'a> Tasks<'a> {
         self.heartbeats.contains(&(&call.method, &call.argument))
     }
 
-    /// Returns the index of the input that a worker has called by this name.
+    /// Returns the index of the input file with the same base name.
     pub(crate) fn input_index(&self, file: &str) -> Option<usize> {
         self.journal.inputs.iter().position(|(input, _)| base_name(input) == base_name(file))
     }
@@ -141,7 +141,7 @@ impl<'a> Tasks<'a> {
 
     /// Returns the keys that Map has emitted for a reduce task.
     pub(crate) fn keys(&self, task: Task) -> Vec<&'a str> {
-        self.emitted
+        self.map_output
             .keys()
             .copied()
             .filter(|key| Task::Reduce(self.partition(key)) == task)
@@ -152,7 +152,7 @@ impl<'a> Tasks<'a> {
         self.attempts.iter().filter(move |attempt| attempt.task == task)
     }
 
-    /// Returns the latest attempt that a worker has begun up to a step.
+    /// Returns the task that a worker most recently started, as of `step`.
     pub(crate) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
         Some(self.attempts.iter().rfind(|it| it.worker == worker && it.start <= step)?.task)
     }

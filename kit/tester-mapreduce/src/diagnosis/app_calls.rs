@@ -1,6 +1,6 @@
 //! Diagnoses calls of Map and Reduce with wrong arguments, and keys that were never reduced.
 
-use super::{Diagnosis, most_similar};
+use super::{Diagnosis, closest_by_prefix};
 use crate::journal::What;
 use crate::rule;
 use crate::tasks::{Task, Tasks};
@@ -14,7 +14,7 @@ fn quoted(text: &str) -> String {
 
 impl Tasks<'_> {
     /// Finds a call of Map whose file name or content length matches no input.
-    pub(super) fn wrong_map(&self) -> Option<Diagnosis> {
+    pub(super) fn find_bad_map_call(&self) -> Option<Diagnosis> {
         for (index, step) in self.steps.iter().enumerate() {
             let What::Maps(name, bytes) = &step.what else { continue };
             let wrong = match self.input_index(name).map(|input| &self.journal.inputs[input]) {
@@ -23,20 +23,20 @@ impl Tasks<'_> {
                 Some((_, own)) if own != bytes => format!("{bytes} of the {own} bytes of {name}"),
                 Some(_) => continue,
             };
-            return Some(self.error_by(index, &format!("called Map with {wrong}")));
+            return Some(self.actor_error(index, &format!("called Map with {wrong}")));
         }
         None
     }
 
     /// Finds a call of Reduce whose key or values differ from what Map emitted.
-    pub(super) fn wrong_reduce(&self) -> Option<Diagnosis> {
+    pub(super) fn find_bad_reduce_call(&self) -> Option<Diagnosis> {
         for (index, step) in self.steps.iter().enumerate().filter(|_| self.are_values_known) {
             let What::Reduces(key, values) = &step.what else { continue };
             let called = |rest| {
-                self.error_by(index, &format!("called Reduce for the key {}{rest}", quoted(key)))
+                self.actor_error(index, &format!("called Reduce for the key {}{rest}", quoted(key)))
             };
-            let Some(emitted) = self.emitted.get(&**key) else {
-                let similar = quoted(most_similar(self.emitted.keys().copied(), key)?);
+            let Some(emitted) = self.map_output.get(&**key) else {
+                let similar = quoted(closest_by_prefix(self.map_output.keys().copied(), key)?);
                 return Some(
                     called(format!(",\nwhich Map has not emitted; it has emitted {similar}"))
                         .rule(rule::ANY_STRINGS)
@@ -44,7 +44,7 @@ impl Tasks<'_> {
                 );
             };
             if let Some(value) = values.iter().find(|value| !emitted.contains(&value.as_str())) {
-                let similar = quoted(most_similar(emitted.iter().copied(), value)?);
+                let similar = quoted(closest_by_prefix(emitted.iter().copied(), value)?);
                 let rest = format!(
                     " with the value {},\nwhich Map has not emitted for it; it has emitted {similar}",
                     quoted(value)
@@ -61,7 +61,7 @@ impl Tasks<'_> {
     }
 
     fn explain_value_count(&self, error: Diagnosis, key: &str) -> Diagnosis {
-        let steps = self.steps_around(self.steps[error.step].who, error.step);
+        let steps = self.steps_between_rpcs(self.steps[error.step].who, error.step);
         let with = |more: String| Diagnosis::new(error.step, format!("{};\n{more}", error.text));
         let task = Task::Reduce(self.partition(key));
         let mut calls = 0;
@@ -81,19 +81,18 @@ impl Tasks<'_> {
         if calls > 1 {
             return with(format!("it called Reduce {calls} times for this key")).task(task);
         }
-        let missed = self.missed_file(&steps).filter(|error| error.rule.is_some());
+        let missed = self.explain_not_found(&steps).filter(|error| error.rule.is_some());
         missed.unwrap_or_else(|| with(self.describe_reads(&steps)).task(task))
     }
 
-    /// Finds a reduce task that has left out a key.
-    pub(super) fn unreduced_key(&self) -> Option<Diagnosis> {
+    pub(super) fn find_unreduced_key(&self) -> Option<Diagnosis> {
         for attempt in &self.attempts {
             let Some(report) = attempt.report.filter(|_| self.are_values_known) else { continue };
             let keys = self.keys(attempt.task);
             let Some(index) = keys.iter().position(|key| !attempt.keys.contains(key)) else {
                 continue;
             };
-            let steps = self.steps_around(attempt.worker, attempt.start);
+            let steps = self.steps_between_rpcs(attempt.worker, attempt.start);
             let text = format!(
                 "had finished {} without a call of Reduce for {},\nwhich is key {} of its {} in sorted order; {}",
                 self.name(attempt.task),
@@ -102,8 +101,8 @@ impl Tasks<'_> {
                 keys.len(),
                 self.describe_reads(&steps)
             );
-            let missed = self.missed_file(&steps).filter(|error| error.rule.is_some());
-            return missed.or(Some(self.error_by(report, &text).task(attempt.task)));
+            let missed = self.explain_not_found(&steps).filter(|error| error.rule.is_some());
+            return missed.or(Some(self.actor_error(report, &text).task(attempt.task)));
         }
         None
     }

@@ -2,15 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use super::{Diagnosis, most_similar};
+use super::{Diagnosis, closest_by_prefix};
 use crate::file_ops::are_watched;
 use crate::journal::{Step, Verb, What, Who};
 use crate::outputs::ranges;
 use crate::rule::{self, Rule};
 use crate::tasks::{Task, Tasks};
 
-/// A step that has opened a file for writing.
-struct WriteOpen {
+struct OpenForWrite {
     step: usize,
     is_closed: bool,
 }
@@ -23,15 +22,15 @@ impl Tasks<'_> {
     }
 
     /// Adds the step that broke a rule to a diagnosis.
-    fn blame(&self, error: Diagnosis, culprit: usize, rule: Rule) -> Diagnosis {
-        let text = format!("{}:\n{}", error.text, self.describe_op(culprit));
-        let task = error.task.or(self.task_at(self.steps[culprit].who, culprit));
-        Diagnosis { text, task, culprit: Some(culprit), ..error.rule(rule) }
+    fn blame(&self, error: Diagnosis, blamed_step: usize, rule: Rule) -> Diagnosis {
+        let text = format!("{}:\n{}", error.text, self.describe_op(blamed_step));
+        let task = error.task.or(self.task_at(self.steps[blamed_step].who, blamed_step));
+        Diagnosis { text, task, blamed_step: Some(blamed_step), ..error.rule(rule) }
     }
 
     /// Finds a read of a file that is incomplete, has two writers, or belongs to an earlier job.
-    pub(super) fn bad_read(&self) -> Option<Diagnosis> {
-        let mut by_inode = BTreeMap::<u64, Vec<WriteOpen>>::new();
+    pub(super) fn find_bad_read(&self) -> Option<Diagnosis> {
+        let mut by_inode = BTreeMap::<u64, Vec<OpenForWrite>>::new();
         for (index, step) in self.steps.iter().enumerate() {
             let Some((verb, file)) = step.file() else { continue };
             let openings = by_inode.entry(file.inode).or_default();
@@ -41,7 +40,7 @@ impl Tasks<'_> {
                     if *verb == Verb::Creates {
                         openings.retain(|it| !it.is_closed && self.writes_later(it.step, index));
                     }
-                    openings.push(WriteOpen { step: index, is_closed: false });
+                    openings.push(OpenForWrite { step: index, is_closed: false });
                 }
                 Verb::Closes => {
                     for opening in openings {
@@ -64,9 +63,10 @@ impl Tasks<'_> {
         step: usize,
         name: &str,
         bytes: u64,
-        opens: &[WriteOpen],
+        opens: &[OpenForWrite],
     ) -> Option<Diagnosis> {
-        let read = |rest: &str| self.error_by(step, &format!("read {name} ({bytes} bytes){rest}"));
+        let read =
+            |rest: &str| self.actor_error(step, &format!("read {name} ({bytes} bytes){rest}"));
         let Some(first) = opens.first() else {
             let has_earlier_job = self.steps.iter().any(|step| step.who == Who::EarlierJob);
             return has_earlier_job
@@ -84,7 +84,7 @@ impl Tasks<'_> {
                 self.journal.next(opening.step, reports).is_some_and(|call| call < step);
             let is_incomplete = (file.name == name && !has_reported)
                 || self.writes_later(opening.step, step)
-                || self.journal.writing.get(who) == Some(&file.inode);
+                || self.journal.next_write.get(who) == Some(&file.inode);
             if !opening.is_closed && *who != self.steps[step].who && is_incomplete {
                 let has_ended = self.journal.end_of(*who).is_some_and(|(end, _)| end < step);
                 let state = if has_ended { "had crashed" } else { "was still at work" };
@@ -131,19 +131,19 @@ impl Tasks<'_> {
 
     /// Explains why one of these steps did not find a file. A process may probe for a file on
     /// purpose, so a diagnosis that cites a rule takes precedence.
-    pub(super) fn missed_file(&self, steps: &[usize]) -> Option<Diagnosis> {
+    pub(super) fn explain_not_found(&self, steps: &[usize]) -> Option<Diagnosis> {
         let is_mapping = steps.iter().any(|&step| matches!(self.steps[step].what, What::Maps(..)));
         let mut unexplained = None;
         for &index in steps {
             let Some((Verb::Misses, file)) = self.steps[index].file() else { continue };
-            let missed = self.error_by(index, &format!("did not find {}", file.name));
+            let missed = self.actor_error(index, &format!("did not find {}", file.name));
             let takes_away = |step: &Step| match step.file() {
                 Some((Verb::Removes, removed)) => removed.name == file.name,
                 Some((Verb::Renames(old), _)) => *old == file.name,
                 _ => false,
             };
             if let Some(removal) = self.journal.last(index, takes_away) {
-                // A coordinator that misses a file has handled two reports of one task.
+                // If the coordinator cannot find a file, it has handled two reports of one task.
                 let is_worker = self.steps[index].who != Who::Coordinator;
                 let rule = if is_worker { rule::KEEP_FILES } else { rule::ONE_ATTEMPT };
                 let error = self.blame(missed, removal, rule);
@@ -162,7 +162,7 @@ impl Tasks<'_> {
                     return Some(self.blame(missed, later, rule::MAPS_FIRST).hint_only());
                 }
             }
-            let similar = most_similar(self.steps.iter().filter_map(Step::made), &file.name);
+            let similar = closest_by_prefix(self.steps.iter().filter_map(Step::made), &file.name);
             let similar = similar.map(|name| format!("; the most similar file is {name}"));
             let text = format!(
                 "{}, which no process had made yet{}",
@@ -175,8 +175,8 @@ impl Tasks<'_> {
     }
 
     /// Finds a late attempt that has written into a finished file.
-    pub(super) fn rewritten_file(&self) -> Option<Diagnosis> {
-        let (step, name) = self.journal.rewritten.as_ref()?;
+    pub(super) fn find_rewrite(&self) -> Option<Diagnosis> {
+        let (step, name) = self.journal.detected_rewrite.as_ref()?;
         let who = self.steps[*step].who;
         let text = format!("{who} rewrote {name} in place, after another attempt had finished it");
         Some(match self.journal.last(*step, |it| it.who == who && it.changed() == Some(name)) {
@@ -185,17 +185,18 @@ impl Tasks<'_> {
         })
     }
 
-    /// Finds an attempt of a reduce task that misses the files that an earlier one has removed.
-    pub(super) fn removed_input(&self) -> Option<Diagnosis> {
-        let Diagnosis { step: end, task, .. } = self.unreported_output()?;
+    /// Finds a reduce attempt whose input files an earlier attempt removed.
+    pub(super) fn find_removed_input(&self) -> Option<Diagnosis> {
+        let Diagnosis { step: end, task, .. } = self.find_unreported_output()?;
         for (removal, step) in self.steps.iter().enumerate() {
             let Some((Verb::Removes, removed)) = step.file() else { continue };
             let misses = |it: &Step| matches!(it.file(), Some((Verb::Misses, file)) if file.name == removed.name);
             if let Some(miss) = self.journal.next(removal, misses).filter(|miss| *miss < end) {
-                let reads = self.describe_reads(&self.steps_around(self.steps[miss].who, miss));
+                let reads =
+                    self.describe_reads(&self.steps_between_rpcs(self.steps[miss].who, miss));
                 let action = format!("began another attempt, whose input was gone;\n{reads}");
                 return Some(self.blame(
-                    self.error_by(miss, &action).task(task?),
+                    self.actor_error(miss, &action).task(task?),
                     removal,
                     rule::KEEP_FILES,
                 ));
@@ -205,7 +206,7 @@ impl Tasks<'_> {
     }
 
     /// Finds a map task whose worker changes a file after its report, and before its next call.
-    pub(super) fn early_report(&self) -> Option<Diagnosis> {
+    pub(super) fn find_early_report(&self) -> Option<Diagnosis> {
         for attempt in self.attempts.iter().rev().filter(|it| matches!(it.task, Task::Map(_))) {
             let Some(report) = attempt.report else { continue };
             let is_own = |step: &Step| {
@@ -221,15 +222,16 @@ impl Tasks<'_> {
                 let action =
                     format!("reported {} before its files were ready", self.name(attempt.task));
                 return Some(
-                    self.blame(self.error_by(report, &action), next, rule::MAPS_FIRST).hint_only(),
+                    self.blame(self.actor_error(report, &action), next, rule::MAPS_FIRST)
+                        .hint_only(),
                 );
             }
         }
         None
     }
 
-    /// Explains a missing output that should have lines.
-    pub(super) fn lost_output(&self) -> Option<Diagnosis> {
+    /// Explains a missing output file whose reduce task has keys.
+    pub(super) fn find_lost_output(&self) -> Option<Diagnosis> {
         let mut outputs = self.journal.missing.clone();
         outputs.retain(|&number| !self.keys(Task::Reduce(number)).is_empty());
         self.missing_output(&outputs)

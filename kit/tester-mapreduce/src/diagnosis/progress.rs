@@ -8,11 +8,10 @@ use crate::tasks::{Task, Tasks};
 /// With this many finished attempts, a task counts as endlessly reassigned.
 const ENDLESS_RETRY_THRESHOLD: usize = 4;
 
-/// The harness cannot see an attempt that calls no Reduce.
-const NO_PAIRS_HINT: &str = "an attempt may have found no pairs in its files";
+/// The harness cannot observe an attempt that never calls Reduce.
+const EMPTY_INPUT_HINT: &str = "an attempt may have found no pairs in its files";
 
 impl Tasks<'_> {
-    /// Describes an unfinished task's progress at a step.
     fn progress_text(&self, task: Task, step: usize) -> String {
         let Some(attempt) = self.attempts_of(task).rfind(|attempt| attempt.start < step) else {
             let function = if matches!(task, Task::Map(_)) { "Map" } else { "Reduce" };
@@ -36,14 +35,14 @@ impl Tasks<'_> {
             matches!(task, Task::Map(_)) || self.attempts_of(task).any(|it| is_alive(it.worker));
         let state = if is_proven { "was not finished" } else { "had no reported call of Reduce" };
         let text = format!("{}, but {name} {state}:\n{progress}", error.text);
-        let hint = (!is_proven).then(|| format!("{NO_PAIRS_HINT}, or {}", rule.hint()));
-        match self.stale_call_effect(error.step) {
+        let hint = (!is_proven).then(|| format!("{EMPTY_INPUT_HINT}, or {}", rule.hint()));
+        match self.find_stale_call(error.step) {
             Some(first) => Diagnosis { text: format!("{};\n{text}", first.text), ..first },
             None => Diagnosis { text, hint, ..error.rule(rule).task(task) },
         }
     }
 
-    pub(super) fn early_reduce(&self) -> Option<Diagnosis> {
+    pub(super) fn find_early_reduce(&self) -> Option<Diagnosis> {
         let reduce = self.attempts.iter().find(|it| matches!(it.task, Task::Reduce(_)))?;
         let map = self.unfinished(self.maps(), reduce.start)?;
         let began = format!("{} began {}", reduce.worker, self.name(reduce.task));
@@ -56,7 +55,7 @@ impl Tasks<'_> {
         done.or_else(|| Some((self.journal.end_of(Who::Coordinator)?.0, "the coordinator ended")))
     }
 
-    pub(super) fn early_done(&self) -> Option<Diagnosis> {
+    pub(super) fn find_early_done(&self) -> Option<Diagnosis> {
         let (step, ended) = self.end_of_job()?;
         let task = self.unfinished(self.all(), step)?;
         Some(self.blame_task(self.error_at(step, ended), task, rule::COMPLETE_AT_DONE))
@@ -64,12 +63,12 @@ impl Tasks<'_> {
 
     /// Finds an output that exists although its task seems unfinished. An attempt that calls no
     /// Reduce is invisible, so this does not prove that the coordinator is wrong.
-    pub(super) fn unreported_output(&self) -> Option<Diagnosis> {
+    pub(super) fn find_unreported_output(&self) -> Option<Diagnosis> {
         let (step, ended) = self.end_of_job()?;
         let task @ Task::Reduce(number) = self.unfinished(self.all(), step)? else {
             return None;
         };
-        if self.journal.missing.contains(&number) || self.stale_call_effect(step).is_some() {
+        if self.journal.missing.contains(&number) || self.find_stale_call(step).is_some() {
             return None;
         }
         let text = format!(
@@ -77,12 +76,12 @@ impl Tasks<'_> {
              {}",
             self.progress_text(task, step)
         );
-        let hint = Some(format!("{NO_PAIRS_HINT}, or the job may have ended too early"));
+        let hint = Some(format!("{EMPTY_INPUT_HINT}, or the job may have ended too early"));
         Some(Diagnosis { hint, ..self.error_at(step, &text).task(task) })
     }
 
-    /// Finds an attempt that has begun although the one before was finished, or had time left.
-    pub(super) fn repeated_task(&self) -> Option<Diagnosis> {
+    /// Finds an attempt that started although the previous one had finished or not yet timed out.
+    pub(super) fn find_needless_retry(&self) -> Option<Diagnosis> {
         for again in &self.attempts {
             let Some(before) = self.attempts_of(again.task).rfind(|it| it.start < again.start)
             else {
@@ -123,11 +122,13 @@ impl Tasks<'_> {
     pub(super) fn early_exit(&self, worker: Who) -> Option<Diagnosis> {
         let (end, ending) = self.journal.end_of(worker)?;
         Some(match self.unfinished(self.all(), end) {
-            Some(task) => {
-                self.blame_task(self.error_by(end, &ending.to_string()), task, rule::NO_EARLY_EXIT)
-            }
+            Some(task) => self.blame_task(
+                self.actor_error(end, &ending.to_string()),
+                task,
+                rule::NO_EARLY_EXIT,
+            ),
             None => self
-                .error_by(end, &format!("{ending}, but the outputs were not complete"))
+                .actor_error(end, &format!("{ending}, but the outputs were not complete"))
                 .rule(rule::NO_EARLY_EXIT)
                 .hint_only(),
         })
@@ -152,7 +153,6 @@ impl Tasks<'_> {
             .then(|| Diagnosis::new(end, text).rule(rule::JOB_ENDS))
     }
 
-    /// Explains why a job does not end.
     pub(super) fn explain_hang(&self) -> Option<Diagnosis> {
         let now = self.steps.len();
         let error = |text| Diagnosis::new(now, text).rule(rule::JOB_ENDS);

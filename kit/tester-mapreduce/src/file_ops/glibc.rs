@@ -39,7 +39,7 @@ impl JobPath<'_> {
         let program = intercepted_process()?;
         // SAFETY: see above.
         let path = Path::new(OsStr::from_bytes(unsafe { CStr::from_ptr(path) }.to_bytes()));
-        let name = program.short_name(path)?;
+        let name = program.job_relative_name(path)?;
         Some(JobPath { program, path, name })
     }
 

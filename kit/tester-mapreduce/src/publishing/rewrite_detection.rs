@@ -1,4 +1,4 @@
-//! Detects a write into an existing file, without interception.
+//! Detects that a MapReduce worker overwrites a file in place, without intercepting its I/O.
 //!
 //! The test opens each file of the job, and backdates its modification time. Only a write into this
 //! very file changes that time. A rename, a link or a removal does not, though these change `ctime`.
@@ -10,7 +10,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use labrt::{thread, time};
 use tester::finding;
 
-use super::EXCLUSIVE_PERIOD;
+use super::LATE_WRITER_WINDOW;
 use crate::journal::{What, Who};
 use crate::process::Machine;
 use crate::{Check, Job, Program};
@@ -22,7 +22,7 @@ const MARKER_MTIME: Duration = Duration::from_secs(1_000_000_000);
 pub(crate) struct MarkedFiles {
     worker: Who,
     /// Until this time, no other worker changes files.
-    until: Duration,
+    exclusive_until: Duration,
     files: Vec<MarkedFile>,
 }
 
@@ -33,12 +33,12 @@ struct MarkedFile {
     length: u64,
 }
 
-fn mark_all(root: &Path, folder: &Path, marked: &mut Vec<MarkedFile>) {
+fn backdate_files(root: &Path, folder: &Path, marked: &mut Vec<MarkedFile>) {
     for entry in fs::read_dir(root.join(folder)).into_iter().flatten().flatten() {
         let path = folder.join(entry.file_name());
         let Ok(metadata) = entry.metadata() else { continue };
         if metadata.is_dir() {
-            mark_all(root, &path, marked);
+            backdate_files(root, &path, marked);
         } else if metadata.is_file()
             && metadata.len() > 0
             && let Ok(file) = File::options().write(true).open(entry.path())
@@ -83,7 +83,7 @@ impl Machine {
     fn record_rewrite(&self, worker: Who, name: &str, text: &str) {
         self.journal.with(|journal| {
             let step = journal.add(worker, What::Fault(format!("had rewritten {name}{text}")));
-            journal.rewritten = Some((step, name.to_owned()));
+            journal.detected_rewrite = Some((step, name.to_owned()));
         });
     }
 }
@@ -92,20 +92,23 @@ impl Program {
     /// Marks all files, before this worker resumes its late attempt.
     pub(super) fn mark_files(&self) {
         let mut files = Vec::new();
-        labrt::outside(|| mark_all(&self.machine.folder, Path::new(""), &mut files));
+        labrt::outside(|| backdate_files(&self.machine.folder, Path::new(""), &mut files));
         files.sort_by_key(MarkedFile::name);
-        let marked =
-            MarkedFiles { worker: self.who, until: time::peek() + EXCLUSIVE_PERIOD, files };
-        self.machine.marked.with(|slot| *slot = Some(marked));
+        let marked = MarkedFiles {
+            worker: self.who,
+            exclusive_until: time::peek() + LATE_WRITER_WINDOW,
+            files,
+        };
+        self.machine.marked_files.with(|slot| *slot = Some(marked));
     }
 
     /// If this late worker has rewritten a file, simulates a crash during that write. So rewriting
     /// a file that no process reads does not fail the test.
     pub(crate) fn crash_if_it_rewrote(&self) {
-        let truncated = self.machine.marked.with(|marked| {
+        let truncated = self.machine.marked_files.with(|marked| {
             marked
                 .as_ref()
-                .filter(|it| it.worker == self.who && time::peek() < it.until)?
+                .filter(|it| it.worker == self.who && time::peek() < it.exclusive_until)?
                 .truncate_rewritten()
         });
         if let Some(name) = truncated {
@@ -119,7 +122,7 @@ impl Program {
 impl Job<'_> {
     /// Checks that no output was rewritten.
     pub(super) fn check_marked_outputs(&self) {
-        let Some(marked) = self.machine.marked.with(Option::take) else { return };
+        let Some(marked) = self.machine.marked_files.with(Option::take) else { return };
         if let Some(mark) = marked.files.iter().find(|it| it.is_output() && it.is_rewritten()) {
             let name = mark.name();
             self.machine.record_rewrite(marked.worker, &name, "");

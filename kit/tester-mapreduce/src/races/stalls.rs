@@ -13,8 +13,8 @@ use crate::Job;
 use crate::connection::{Call, CoordinatorLink};
 use crate::process::is_under_test;
 
-/// A report gets duplicates if a stall begins within this time.
-const REPORT_WINDOW: Duration = Duration::from_millis(200);
+/// A task report is duplicated if a stall begins within this time after it.
+const DUPLICATE_WINDOW: Duration = Duration::from_millis(200);
 
 /// The largest number of stalls in a row. With more, the job would miss its time limit.
 const MAX_STALLS: usize = 8;
@@ -24,58 +24,57 @@ const MAX_STALLS: usize = 8;
 pub(super) struct StallPoint {
     site: &'static Location<'static>,
     is_unlock: bool,
-    /// Whether the thread has been here since it last waited. All locks may be in one helper.
+    /// Whether the thread has been here since it last blocked. One helper may take all locks.
     is_repeated: bool,
 }
 
-/// The stalls of one job.
-pub(crate) struct Stalls {
+pub(crate) struct StallInjector {
     target: Option<StallPoint>,
-    length: Duration,
+    duration: Duration,
     /// Whether each task report briefly enables stalls.
-    after_reports: bool,
+    armed_by_reports: bool,
     state: Shared<State>,
 }
 
 #[derive(Default)]
 struct State {
     /// The points that a stall could have hit, in the order of the run.
-    reached: Vec<StallPoint>,
-    /// The points of each thread since it last waited.
-    visited: BTreeMap<u32, BTreeSet<StallPoint>>,
+    reached_points: Vec<StallPoint>,
+    /// The points that each thread has visited since it last blocked.
+    visited_points: BTreeMap<u32, BTreeSet<StallPoint>>,
     /// Stalls are allowed before this time, and up to this total.
-    until: Duration,
+    allowed_until: Duration,
     max_count: usize,
     count: usize,
-    /// The reports that have no duplicates yet, and their times.
+    /// The task reports that have not been duplicated yet, with their send times.
     reports: Vec<(Duration, CoordinatorLink, Call)>,
 }
 
-impl Stalls {
+impl StallInjector {
     /// Without a target, the job only collects points.
     pub(super) fn new(
         target: Option<StallPoint>,
-        length: Duration,
-        after_reports: bool,
+        duration: Duration,
+        armed_by_reports: bool,
     ) -> Arc<Self> {
-        Arc::new(Stalls { target, length, after_reports, state: Shared::default() })
+        Arc::new(StallInjector { target, duration, armed_by_reports, state: Shared::default() })
     }
 
     pub(super) fn count(&self) -> usize {
         self.state.with(|state| state.count)
     }
 
-    pub(super) fn allow_until(&self, until: Duration) {
+    pub(super) fn allow_until(&self, allowed_until: Duration) {
         self.state.with(|state| {
-            state.until = until;
+            state.allowed_until = allowed_until;
             state.max_count = state.count + MAX_STALLS;
         });
     }
 
     pub(crate) fn record_report(&self, link: CoordinatorLink, call: Call) {
         self.state.with(|state| state.reports.push((time::peek(), link, call)));
-        if self.after_reports {
-            self.allow_until(time::peek() + REPORT_WINDOW);
+        if self.armed_by_reports {
+            self.allow_until(time::peek() + DUPLICATE_WINDOW);
         }
     }
 
@@ -92,14 +91,14 @@ impl Stalls {
                 return Duration::ZERO;
             }
             let _ = sender.try_send(());
-            stalls.length
+            stalls.duration
         })));
         let stalls = Arc::clone(self);
         let poll_done = job.poll_done.clone();
         thread::go("stalls", move || {
             while stalled.recv().is_ok() {
                 stalls.duplicate_reports();
-                for delay in [Duration::ZERO, stalls.length / 2] {
+                for delay in [Duration::ZERO, stalls.duration / 2] {
                     let poll_done = poll_done.clone();
                     thread::go_after(delay, "stalls", move || _ = poll_done.try_send(()));
                 }
@@ -110,9 +109,9 @@ impl Stalls {
     /// Delivers the latest reports again, during the stall and after it.
     fn duplicate_reports(&self) {
         for (at, link, call) in self.state.with(|state| std::mem::take(&mut state.reports)) {
-            if time::peek() < at + REPORT_WINDOW {
+            if time::peek() < at + DUPLICATE_WINDOW {
                 link.deliver_after(Duration::ZERO, call.clone());
-                link.deliver_after(2 * self.length, call);
+                link.deliver_after(2 * self.duration, call);
             }
         }
     }
@@ -120,27 +119,27 @@ impl Stalls {
     /// Ends the stalls, and returns the points that the job has reached.
     pub(super) fn finish(&self) -> Vec<StallPoint> {
         stall::set(None);
-        self.state.with(std::mem::take).reached
+        self.state.with(std::mem::take).reached_points
     }
 }
 
 impl State {
     fn should_stall(&mut self, stop: &Stop, target: Option<StallPoint>) -> bool {
-        if time::peek() >= self.until || self.count == self.max_count {
+        if time::peek() >= self.allowed_until || self.count == self.max_count {
             return false;
         }
-        let visited = self.visited.entry(stop.thread).or_default();
+        let visited_points = self.visited_points.entry(stop.thread).or_default();
         if stop.has_waited {
-            visited.clear();
+            visited_points.clear();
         }
         if !is_under_test(stop.site.file()) {
             return false;
         }
         let mut point =
             StallPoint { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
-        point.is_repeated = !visited.insert(point);
-        if !self.reached.contains(&point) {
-            self.reached.push(point);
+        point.is_repeated = !visited_points.insert(point);
+        if !self.reached_points.contains(&point) {
+            self.reached_points.push(point);
         }
         self.count += usize::from(target == Some(point));
         target == Some(point)

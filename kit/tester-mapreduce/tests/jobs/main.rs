@@ -4,7 +4,7 @@ mod solution;
 
 use std::fs;
 
-use solution::{EARLY_UNLOCK_VAR, METHOD_VAR, SOLUTION};
+use solution::{EARLY_UNLOCK_VAR, PUBLISH_VAR, SOLUTION};
 use tester::{ChildTest, RunOptions, programs};
 use tester_mapreduce::races::{self, Rival};
 use tester_mapreduce::{ARE_WATCHED, publishing};
@@ -12,7 +12,7 @@ use tester_mapreduce::{ARE_WATCHED, publishing};
 fn child(method: &str, intercepts: bool) -> ChildTest {
     let seed = RunOptions::from_env().config.seed.to_string();
     let intercept = if intercepts { "1" } else { "0" };
-    ChildTest::new().env(METHOD_VAR, method).env("MR_INTERCEPT", intercept).env("LAB_SEED", seed)
+    ChildTest::new().env(PUBLISH_VAR, method).env("MR_INTERCEPT", intercept).env("LAB_SEED", seed)
 }
 
 #[test]

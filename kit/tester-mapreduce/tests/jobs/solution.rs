@@ -1,4 +1,4 @@
-//! A minimal MapReduce. A variable chooses how its workers publish their intermediate files.
+//! A minimal MapReduce. An environment variable selects how workers publish intermediate files.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter, ErrorKind, Write};
@@ -13,7 +13,7 @@ use mrapps::{App, ihash};
 use tester_mapreduce::env::SimulatedEnv;
 use tester_mapreduce::{Coordinator, OnClose, Solution};
 
-pub(crate) const METHOD_VAR: &str = "WAY_TO_PUBLISH";
+pub(crate) const PUBLISH_VAR: &str = "WAY_TO_PUBLISH";
 
 /// With this variable, the coordinator releases its lock before it marks a task as assigned.
 pub(crate) const EARLY_UNLOCK_VAR: &str = "UNLOCKS_TOO_EARLY";
@@ -140,14 +140,14 @@ fn map(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
     for pair in pairs {
         let name = format!("mr-{task}-{}", ihash(&pair.0) as usize % count);
         let text = serde_json::to_string(&pair).unwrap();
-        if let Err(error) = publish(&std::env::var(METHOD_VAR).unwrap(), &name, &text) {
+        if let Err(error) = publish(&std::env::var(PUBLISH_VAR).unwrap(), &name, &text) {
             assert_eq!(error.kind(), ErrorKind::AlreadyExists);
         }
     }
 }
 
 fn reduce(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
-    if std::env::var(METHOD_VAR).unwrap() == "lose" {
+    if std::env::var(PUBLISH_VAR).unwrap() == "lose" {
         return;
     }
     let read = |map| -> (String, String) {
