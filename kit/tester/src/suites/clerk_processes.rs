@@ -1,4 +1,4 @@
-//! Lets the clerks of the key/value labs run as processes.
+//! Lets the clerks (client stubs) of the key/value labs run as separate OS processes.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Clients that read and write a single register, for a system of your own.
+//! Clients that read and write a single register, for testing systems outside the course.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
@@ -9,7 +9,7 @@ use porcupine::{Limits, Operation, Verdict, check_operations};
 use crate::clients::{Calls, CheckedPage, Client, Frame, Harness};
 use crate::{Helper, Node, ms};
 
-/// A client of a register. Its calls try again until they succeed.
+/// A client of a register. Its calls retry until they succeed.
 pub trait Register: Send + Sync + 'static {
     /// Returns the value, or `None` before the first write.
     fn read(&self) -> Option<i64>;
@@ -44,8 +44,8 @@ impl Calls for RegisterCalls {
     }
 }
 
-/// Lets three clients read and write while `faults` runs. It must leave no fault, because each
-/// client must then finish its call. After the run, the history must be linearizable.
+/// Runs three clients that read and write while `faults` runs. `faults` must heal all faults before
+/// it returns, so that each client can finish its call. The history must be linearizable.
 pub fn with_clients<N: Node, C: Register>(
     harness: &Harness<N, C, RegisterCalls>,
     faults: impl FnOnce(),
@@ -54,7 +54,7 @@ pub fn with_clients<N: Node, C: Register>(
     let must_stop = Arc::clone(&is_over);
     let clients = harness.spawn_clients(3, move |number, client| {
         client.record_as(number);
-        // The last digit of a value is its client.
+        // The last digit of a value identifies its client.
         let mut value = 1000 + number as i64;
         while !must_stop.load(Relaxed) {
             read_or_write(client, value);

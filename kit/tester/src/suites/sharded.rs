@@ -23,7 +23,7 @@ use crate::{Cluster, Context, Factory, LateRequests, Links, Net, Node, TestNetwo
 /// The id of a group.
 pub type Gid = u64;
 
-/// The gid of the first group. The gids of the other groups follow it.
+/// The gid of the first group. Gids are consecutive.
 const FIRST_GID: Gid = 100;
 
 /// Returns the gid of group `g`.
@@ -33,10 +33,10 @@ pub fn gid(g: usize) -> Gid {
 
 /// Returns the names of the servers of group `g`, which has `servers` of them.
 pub fn names(g: usize, servers: usize) -> Vec<String> {
-    (0..servers).map(|i| format!("{}{i}", prefix(g))).collect()
+    (0..servers).map(|i| format!("{}{i}", name_prefix(g))).collect()
 }
 
-fn prefix(g: usize) -> String {
+fn name_prefix(g: usize) -> String {
     format!("server-{}-", gid(g))
 }
 
@@ -99,7 +99,7 @@ impl Node for ShardNode {
 /// The network of a test, and the groups on it.
 pub struct Groups {
     test_network: TestNetwork,
-    late: LateRequests,
+    late_requests: LateRequests,
     groups: Vec<Cluster<ShardNode>>,
 }
 
@@ -107,7 +107,7 @@ impl Groups {
     /// Creates a reliable network without servers.
     pub fn new(context: &Context) -> Self {
         let test_network = TestNetwork::new(context, Net::Reliable);
-        Groups { test_network, late: LateRequests::default(), groups: Vec::new() }
+        Groups { test_network, late_requests: LateRequests::default(), groups: Vec::new() }
     }
 
     /// Starts one more group. `ctrlers` names the servers of the controller.
@@ -119,10 +119,10 @@ impl Groups {
         ctrlers: &[Name],
     ) {
         // Capturing the test network itself would prevent it from being closed.
-        let (network, late) = (self.network().clone(), self.late.clone());
+        let (network, late) = (self.network().clone(), self.late_requests.clone());
         let faults = self.test_network.context().faults();
         let (g, make, ctrlers) = (self.groups.len(), make.clone(), ctrlers.to_vec());
-        self.groups.push(Cluster::on(&self.test_network, &prefix(g), servers, move |setup| {
+        self.groups.push(Cluster::on(&self.test_network, &name_prefix(g), servers, move |setup| {
             let links = Links::of_server(&network, &late, faults.as_ref());
             let ctrlers = links.to_all(&ctrlers);
             make.make(setup, Member { gid: gid(g), max_raft_state, ctrlers, links })
@@ -141,12 +141,12 @@ impl Groups {
 
     /// The setting that decides how many requests of clerks and groups arrive twice.
     pub fn late(&self) -> &LateRequests {
-        &self.late
+        &self.late_requests
     }
 
     /// Creates the connections of a clerk.
     pub fn links(&self) -> Links {
-        Links::with_late_requests(self.network(), &self.late)
+        Links::with_late_requests(self.network(), &self.late_requests)
     }
 
     /// The servers of group `g`.

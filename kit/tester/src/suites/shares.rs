@@ -3,8 +3,8 @@
 
 use labrt::time::Duration;
 
-/// The limit for a test with these cases. Four groups need about 1,100 calls, and a correct server may wait
-/// for a heartbeat or two in each.
+/// The time limit for [`try_all`]. Four groups need about 1,100 calls, and a correct server may
+/// wait for a heartbeat or two in each.
 pub const TIME_LIMIT: Duration = Duration::from_secs(500);
 
 /// A change of the configuration.
@@ -25,7 +25,7 @@ pub fn try_all(groups: u64, mut make: impl FnMut(Change) -> Vec<u64>) {
     for count in 1..=groups {
         gids.push(2 * count);
         let mut owners = make(Change::Join(2 * count));
-        for (turn, shares) in (0..).zip(partitions(owners.len(), gids.len(), owners.len())) {
+        for (turn, shares) in (0..).zip(distributions(owners.len(), gids.len(), owners.len())) {
             // Many solutions break ties by gid, so the gids take turns in each role.
             gids.rotate_left(1);
             let new = 2 * (turn % (count + 1)) + 1;
@@ -47,13 +47,13 @@ pub fn try_all(groups: u64, mut make: impl FnMut(Change) -> Vec<u64>) {
 }
 
 /// Returns each descending list of `groups` numbers up to `max` whose sum is `shards`.
-fn partitions(shards: usize, groups: usize, max: usize) -> Vec<Vec<usize>> {
+fn distributions(shards: usize, groups: usize, max: usize) -> Vec<Vec<usize>> {
     if groups == 0 {
         return if shards == 0 { vec![Vec::new()] } else { Vec::new() };
     }
     let mut lists = Vec::new();
     for first in 0..=max.min(shards) {
-        for mut list in partitions(shards - first, groups - 1, first) {
+        for mut list in distributions(shards - first, groups - 1, first) {
             list.insert(0, first);
             lists.push(list);
         }
@@ -76,7 +76,7 @@ mod tests {
 
     #[test]
     fn ten_shards_have_the_known_numbers_of_partitions() {
-        assert_eq!([1, 2, 3, 4].map(|groups| partitions(10, groups, 10).len()), [1, 6, 14, 23]);
-        assert_eq!(partitions(3, 2, 3), [[2, 1], [3, 0]]);
+        assert_eq!([1, 2, 3, 4].map(|groups| distributions(10, groups, 10).len()), [1, 6, 14, 23]);
+        assert_eq!(distributions(3, 2, 3), [[2, 1], [3, 0]]);
     }
 }

@@ -40,7 +40,7 @@ impl BundleDir {
     }
 
     /// Returns the names of the entries in the folder, in alphabetical order.
-    fn names(&self) -> Vec<String> {
+    fn list(&self) -> Vec<String> {
         let entries = fs::read_dir(self.path()).expect("the folder is readable");
         let mut names: Vec<String> = entries
             .map(|entry| {
@@ -98,7 +98,7 @@ fn failed_run_leaves_a_complete_bundle() {
         1,
         "the message is printed once"
     );
-    assert_eq!(folder.names(), [name, "latest"]);
+    assert_eq!(folder.list(), [name, "latest"]);
     assert_eq!(fs::read_link(folder.latest()).expect("`latest` is a link"), Path::new(name));
 
     let info = folder.info();
@@ -227,7 +227,7 @@ fn bundle_is_replaced_as_a_whole() {
     run();
     assert_eq!(folder.read("drawn"), number, "the same seed draws the same number");
     assert!(!folder.latest().join("old").exists());
-    assert_eq!(folder.names(), ["bundle_is_replaced_as_a_whole-0x2a", "latest"]);
+    assert_eq!(folder.list(), ["bundle_is_replaced_as_a_whole-0x2a", "latest"]);
 }
 
 /// If a user's own file is named `latest`, the tester keeps it and still writes the bundle.
@@ -238,7 +238,7 @@ fn latest_is_replaced_only_if_it_is_a_link() {
     let Some(output) = folder.child_test().run(|| test("Test: latest", fails)) else { return };
     assert_failed(&output, &["\nbundle ", ": could not update `latest`: not a symlink"]);
     assert_eq!(fs::read_to_string(folder.latest()).expect("`latest` is a file"), "mine");
-    assert_eq!(folder.names(), ["latest", "latest_is_replaced_only_if_it_is_a_link-0x2a"]);
+    assert_eq!(folder.list(), ["latest", "latest_is_replaced_only_if_it_is_a_link-0x2a"]);
 }
 
 /// The watchdog ends the first run, which spins. The virtual time limit ends the second.
@@ -271,8 +271,8 @@ fn run_that_hangs_leaves_a_bundle() {
 }
 
 #[expect(unconditional_recursion, reason = "that is the point")]
-fn recurses(depth: u64) -> u64 {
-    std::hint::black_box(recurses(std::hint::black_box(depth + 1)) + 1)
+fn recurse_forever(depth: u64) -> u64 {
+    std::hint::black_box(recurse_forever(std::hint::black_box(depth + 1)) + 1)
 }
 
 #[expect(unconditional_recursion, reason = "that is the point")]
@@ -281,11 +281,10 @@ fn recurses_with_operations() -> u64 {
     std::hint::black_box(recurses_with_operations() + 1)
 }
 
-/// Checks that a run with a stack overflow leaves a report and a bundle.
-fn assert_overflow_is_reported(recurses: fn() -> u64) {
+fn assert_overflow_is_reported(recurse_forever: fn() -> u64) {
     let body = move |ctx: &Context| {
         let cluster = Cluster::new(ctx, 1, Net::Reliable, Counter::make);
-        thread::spawn(recurses).join().expect("the thread never ends");
+        thread::spawn(recurse_forever).join().expect("the thread never ends");
         drop(cluster);
     };
     let (folder, report) =
@@ -301,14 +300,14 @@ fn assert_overflow_is_reported(recurses: fn() -> u64) {
     );
     assert_eq!(info["warning"], Value::Null);
     assert!(folder.read("servers.txt").contains("S0 alive=true"));
-    assert!(folder.names().iter().all(|name| !name.starts_with(".draft")), "{:?}", folder.names());
+    assert!(folder.list().iter().all(|name| !name.starts_with(".draft")), "{:?}", folder.list());
     let entries = fs::read_to_string(report.path()).expect("the report is readable");
     assert_eq!(entries.matches(r#""verdict":"failed""#).count(), 1, "{entries}");
 }
 
 #[test]
 fn stack_overflow_leaves_a_bundle() {
-    assert_overflow_is_reported(|| recurses(0));
+    assert_overflow_is_reported(|| recurse_forever(0));
 }
 
 /// Each recursive call is an event, so the stack overflows while the recorder writes one.
@@ -358,7 +357,7 @@ fn bundle_that_cannot_be_written_is_reported() {
     };
     let Some(output) = folder.child_test().run(|| test("Test: full", body)) else { return };
     assert_failed(&output, &["the body went wrong\n", ": no bundle: ", "to run it again:\n"]);
-    assert_eq!(folder.names(), [] as [&str; 0]);
+    assert_eq!(folder.list(), [] as [&str; 0]);
 }
 
 #[test]
@@ -440,11 +439,11 @@ fn next_run_removes_only_the_drafts_of_ended_processes() {
     let run = |child: ChildTest| child.run(|| test("Test: ends early", body));
     let in_use = record::draft::DraftFolder::new(folder.path()).unwrap();
     fs::create_dir(folder.path().join(".draft-of-the-user")).unwrap();
-    let before = folder.names();
+    let before = folder.list();
     let Some(_) = run(folder.child_test()) else { return };
-    assert_eq!(folder.names().len(), 3);
+    assert_eq!(folder.list().len(), 3);
     assert!(run(folder.child_test().env("PASSES", "1")).unwrap().passed());
-    assert_eq!(folder.names(), before);
+    assert_eq!(folder.list(), before);
     drop(in_use);
 }
 

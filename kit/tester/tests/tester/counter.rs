@@ -7,7 +7,6 @@ use labrpc::{ClientEnd, Service};
 use labrt::storage::Persister;
 use tester::{Node, Setup};
 
-/// A server that counts its calls.
 pub(crate) struct Counter {
     peers: Vec<ClientEnd>,
     persister: Arc<Persister>,
@@ -25,12 +24,10 @@ impl Counter {
         get(&self.peers[other]).is_some()
     }
 
-    /// The server's stable storage.
     pub(crate) fn persister(&self) -> &Persister {
         &self.persister
     }
 
-    /// Whether the server was killed.
     pub(crate) fn is_killed(&self) -> bool {
         self.killed.load(Ordering::Relaxed)
     }
@@ -41,8 +38,7 @@ pub(crate) fn get(end: &ClientEnd) -> Option<u64> {
     end.call("Counter.Get", &())
 }
 
-/// Increments the stored count and returns it.
-fn count(persister: &Persister) -> u64 {
+fn increment_count(persister: &Persister) -> u64 {
     let stored = persister.raft_state();
     let count = stored.first().copied().unwrap_or(0).wrapping_add(1);
     persister.save(vec![count], Vec::new());
@@ -52,7 +48,7 @@ fn count(persister: &Persister) -> u64 {
 impl Node for Counter {
     fn services(&self) -> Vec<Service> {
         let persister = Arc::clone(&self.persister);
-        vec![Service::new("Counter").method("Get", move |(): ()| count(&persister))]
+        vec![Service::new("Counter").method("Get", move |(): ()| increment_count(&persister))]
     }
 
     fn kill(&self) {

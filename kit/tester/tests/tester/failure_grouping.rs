@@ -5,13 +5,13 @@ use std::process::Command;
 use labrt::sync::Mutex;
 use tester::{ChildTest, Context, fail, test};
 
-fn fail_as(name: &'static str, body: fn(&Context)) {
-    assert!(!passes_as(name, body));
+fn run_failing_test(name: &'static str, body: fn(&Context)) {
+    assert!(!run_named_test(name, body));
 }
 
 /// Runs a test. As in libtest, the thread has the test's name.
 #[expect(clippy::disallowed_types, reason = "stands in for libtest")]
-fn passes_as(name: &'static str, body: fn(&Context)) -> bool {
+fn run_named_test(name: &'static str, body: fn(&Context)) -> bool {
     let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
         test("Test", move |ctx| {
             ctx.explain_in_replay();
@@ -25,7 +25,7 @@ fn passes_as(name: &'static str, body: fn(&Context)) -> bool {
     thread.unwrap().join().is_ok()
 }
 
-fn hangs(ctx: &Context) {
+fn makes_no_progress(ctx: &Context) {
     ctx.explain_cause("votes", "first evidence");
     ctx.explain_cause("votes", "more evidence");
     fail!(NoProgress, "no agreement");
@@ -36,34 +36,34 @@ fn locks_twice(_: &Context) {
     let _guards = (lock.lock(), lock.lock());
 }
 
-fn is_unfinished(_: &Context) {
+fn hits_todo(_: &Context) {
     todo!("2D: trim the log");
 }
 
 fn run_failing_tests() {
-    fail_as("a_2B", hangs);
-    fail_as("b_2B", hangs);
-    fail_as("other_part_2C", hangs);
-    fail_as("other_words_2B", |ctx| {
+    run_failing_test("a_2B", makes_no_progress);
+    run_failing_test("b_2B", makes_no_progress);
+    run_failing_test("other_part_2C", makes_no_progress);
+    run_failing_test("other_words_2B", |ctx| {
         ctx.explain_cause("votes", "first evidence");
         fail!(NoProgress, "no leader");
     });
-    fail_as("same_words_2B", |ctx| {
+    run_failing_test("same_words_2B", |ctx| {
         ctx.explain_cause("votes", "first evidence");
         fail!(NoProgress, "no agreement");
     });
-    fail_as("c_2D", is_unfinished);
-    fail_as("d_X", is_unfinished);
-    fail_as("e_X", locks_twice);
-    fail_as("f_2A", locks_twice);
-    fail_as("other_lock_2A", |_| {
+    run_failing_test("c_2D", hits_todo);
+    run_failing_test("d_X", hits_todo);
+    run_failing_test("e_X", locks_twice);
+    run_failing_test("f_2A", locks_twice);
+    run_failing_test("other_lock_2A", |_| {
         let lock = Mutex::new(());
         let _guards = (lock.lock(), lock.lock());
     });
-    fail_as("g_X", |_| fail!(Disagreement, "two leaders\n{}", "word ".repeat(50)));
+    run_failing_test("g_X", |_| fail!(Disagreement, "two leaders\n{}", "word ".repeat(50)));
 }
 
-fn output_of(child: ChildTest) -> Option<String> {
+fn stderr_of(child: ChildTest) -> Option<String> {
     let output = child.env("COLUMNS", "").run(|| {
         run_failing_tests();
         // As in libtest, a failed test decides the status of the process.
@@ -74,7 +74,7 @@ fn output_of(child: ChildTest) -> Option<String> {
 
 #[test]
 fn a_repeated_failure_has_its_message_and_no_replay() {
-    let Some(output) = output_of(ChildTest::new()) else { return };
+    let Some(output) = stderr_of(ChildTest::new()) else { return };
     for part in [
         "--- FAIL: b_2B, seed 0x2a\n    no agreement\n    has the same symptom as a_2B; the cause may differ\n--- FAIL: other_part_2C, seed",
         "--- FAIL: f_2A, seed 0x2a\n    deadlock: this thread locks a mutex",
@@ -102,7 +102,7 @@ fn multi_test_output(test: &str) -> String {
 #[cfg(unix)]
 fn a_killed_process_explains_how_to_get_its_deferred_report() {
     if std::env::var_os("AS_LAB").is_some() {
-        fail_as("a_2B", hangs);
+        run_failing_test("a_2B", makes_no_progress);
         let kill = format!("kill -KILL {}", std::process::id());
         let _ = Command::new("sh").args(["-c", &kill]).status();
     }
@@ -118,13 +118,13 @@ fn a_killed_process_explains_how_to_get_its_deferred_report() {
 #[test]
 fn of_several_tests_the_simplest_gets_the_report() {
     if std::env::var_os("AS_LAB").is_some() {
-        fail_as("a_X", hangs);
-        fail_as("crowded_2B", |ctx| {
+        run_failing_test("a_X", makes_no_progress);
+        run_failing_test("crowded_2B", |ctx| {
             labrt::thread::spawn(|| labrt::thread::sleep(tester::ms(1)));
-            hangs(ctx);
+            makes_no_progress(ctx);
         });
-        fail_as("simple_2B", hangs);
-        fail_as("z_X", hangs);
+        run_failing_test("simple_2B", makes_no_progress);
+        run_failing_test("z_X", makes_no_progress);
         std::panic::resume_unwind(Box::new(()));
     }
     let output = multi_test_output("of_several_tests_the_simplest");
@@ -138,8 +138,8 @@ fn of_several_tests_the_simplest_gets_the_report() {
 #[test]
 fn a_torture_test_without_remarks_passes_silently() {
     if std::env::var_os("AS_LAB").is_some() {
-        assert!(passes_as("a_X", |_| {}) && passes_as("b_2B", |_| {}));
-        return assert!(passes_as("c_X", |ctx| ctx.print("a remark")));
+        assert!(run_named_test("a_X", |_| {}) && run_named_test("b_2B", |_| {}));
+        return assert!(run_named_test("c_X", |ctx| ctx.print("a remark")));
     }
     let output = multi_test_output("a_torture_test_without_remarks");
     let (_seed, lines) = output.split_once('\n').expect(&output);
@@ -148,7 +148,7 @@ fn a_torture_test_without_remarks_passes_silently() {
 
 #[test]
 fn the_output_ends_with_the_causes() {
-    let Some(output) = output_of(ChildTest::new()) else { return };
+    let Some(output) = stderr_of(ChildTest::new()) else { return };
     let (_, list) = output.split_once("safety first:\n").expect(&output);
     let expected = [
         " 1. safety in g_X (1 test; only `_X`, which the course does not ask for)",
@@ -167,8 +167,8 @@ fn the_output_ends_with_the_causes() {
 #[test]
 fn an_extra_lab_is_not_compared_with_the_course() {
     let output = ChildTest::new().env("COLUMNS", "").run(|| {
-        fail_as("a_2B", hangs);
-        fail_as("g_X", |ctx| {
+        run_failing_test("a_2B", makes_no_progress);
+        run_failing_test("g_X", |ctx| {
             ctx.in_extra_lab();
             fail!(Disagreement, "two leaders");
         });
@@ -180,7 +180,7 @@ fn an_extra_lab_is_not_compared_with_the_course() {
 
 #[test]
 fn reports_fit_a_terminal_and_give_advice_once() {
-    let Some(output) = output_of(ChildTest::new()) else { return };
+    let Some(output) = stderr_of(ChildTest::new()) else { return };
     for line in output.lines().filter(|line| !line.contains("LAB_SEED=")) {
         assert!(line.chars().count() <= 100, "{line}");
     }
@@ -199,14 +199,14 @@ fn reports_fit_a_terminal_and_give_advice_once() {
 #[test]
 fn lab_report_gets_every_full_report() {
     let report = tempfile::NamedTempFile::new().unwrap();
-    let Some(output) = output_of(ChildTest::new().env("LAB_REPORT", report.path())) else { return };
+    let Some(output) = stderr_of(ChildTest::new().env("LAB_REPORT", report.path())) else { return };
     assert!(output.contains("replay of b_2B\nTest ...\n--- FAIL: b_2B at "), "{output}");
     assert_eq!(std::fs::read_to_string(report.path()).unwrap().lines().count(), 11);
 }
 
 #[test]
 fn rust_log_prints_every_full_report() {
-    let Some(output) = output_of(ChildTest::new().env("RUST_LOG", "debug")) else { return };
+    let Some(output) = stderr_of(ChildTest::new().env("RUST_LOG", "debug")) else { return };
     assert!(output.contains("--- FAIL: b_2B at "), "{output}");
 }
 

@@ -23,13 +23,12 @@ fn with_counters(
     });
 }
 
-/// Returns how many requests a server has executed.
 fn request_count(cluster: &Cluster<Counter>, server: usize) -> u8 {
     cluster.node(server).unwrap().persister().raft_state().first().copied().unwrap_or(0)
 }
 
 /// Lets one server call another. Returns whether the request arrived, and whether the reply did.
-fn call(cluster: &Cluster<Counter>, from: usize, to: usize) -> (bool, bool) {
+fn probe_link(cluster: &Cluster<Counter>, from: usize, to: usize) -> (bool, bool) {
     let before = request_count(cluster, to);
     let has_reply = on_behalf_of(Some(from), || cluster.node(from).unwrap().reaches(to));
     (request_count(cluster, to) > before, has_reply)
@@ -45,7 +44,7 @@ fn link_faults_are_directional_and_expire() {
             (Kind::Deaf, [lost, works, works]),
             (Kind::LostReplies, [unanswered, works, works]),
         ] {
-            let calls = || [(1, 0), (0, 1), (2, 0)].map(|(from, to)| call(cluster, from, to));
+            let calls = || [(1, 0), (0, 1), (2, 0)].map(|(from, to)| probe_link(cluster, from, to));
             faults.inject(kind.of(0).against(1), SECOND);
             assert_eq!(calls(), expected, "{kind:?}");
             sleep(SECOND);
@@ -58,13 +57,13 @@ fn link_faults_are_directional_and_expire() {
 fn a_flapping_link_works_in_every_second_phase() {
     with_counters(|_, faults, cluster, _| {
         faults.set([Kind::Flap.of(0).against(1).up_to(SECOND)]);
-        let works = [(); 4].map(|()| (call(cluster, 1, 0).1, sleep(SECOND)).0);
+        let works = [(); 4].map(|()| (probe_link(cluster, 1, 0).1, sleep(SECOND)).0);
         assert_eq!(works, [true, false, true, false]);
     });
 }
 
 #[test]
-fn calm_releases_a_reply_that_two_faults_hold() {
+fn ending_all_faults_releases_a_doubly_held_reply() {
     with_counters(|ctx, faults, _, end| {
         faults.set([50, 60].map(|seconds| Kind::HeldReplies.up_to(seconds * SECOND)));
         let held = ctx.spawn("call", move || get(&end));
@@ -104,10 +103,10 @@ fn no_fault_keeps_a_caller_beyond_its_time_limit() {
 }
 
 #[test]
-fn a_held_copy_arrives_although_its_sender_has_crashed() {
+fn a_delayed_duplicate_arrives_after_its_sender_crashes() {
     with_counters(|_, faults, cluster, _| {
         faults.set([Kind::HeldCopies.up_to(60 * SECOND)]);
-        assert_eq!(call(cluster, 1, 0), (true, true));
+        assert_eq!(probe_link(cluster, 1, 0), (true, true));
         cluster.crash(1);
         sleep(SECOND);
         assert_eq!(request_count(cluster, 0), 1);
@@ -121,7 +120,7 @@ fn a_held_copy_arrives_although_its_sender_has_crashed() {
 fn a_paused_server_replies_when_the_pause_ends() {
     with_counters(|ctx, faults, cluster, end| {
         faults.inject(Kind::Pause.of(0), 3 * SECOND);
-        assert_eq!((call(cluster, 1, 2), ctx.elapsed().as_secs()), ((true, true), 0));
+        assert_eq!((probe_link(cluster, 1, 2), ctx.elapsed().as_secs()), ((true, true), 0));
         assert_eq!((get(&end), ctx.elapsed().as_secs()), (Some(1), 3));
     });
 }

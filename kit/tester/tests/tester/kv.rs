@@ -19,24 +19,23 @@ use crate::counter::{Counter, get};
 /// The store that all clerks share: each key's value, and the value before it.
 type Store = Arc<Mutex<BTreeMap<String, [String; 2]>>>;
 
-/// The fault of a clerk.
+/// A seeded bug in a clerk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fault {
-    /// No fault.
     None,
     /// A get sometimes returns the previous value.
     StaleRead,
     /// An append sometimes returns an empty string instead of the old value.
     LosesOldValue,
-    /// Every change takes long.
+    /// Every write is slow.
     Slow,
     /// An append does not return the old value, and a get omits the last element.
-    MissesLast,
-    /// A change has no effect.
+    OmitsLastAppend,
+    /// Writes have no effect.
     DropsWrites,
-    /// A change of the crowd's key never returns.
-    IgnoresCrowd,
-    /// No change returns.
+    /// Writes to the key of `kv::crowd` never return.
+    HangsOnCrowdKey,
+    /// All writes hang.
     Hangs,
 }
 
@@ -51,9 +50,9 @@ impl Clerk {
         self.fault == fault && labrt::rng().chance(1, 10)
     }
 
-    fn change(&self, key: &str, change: impl FnOnce(&str) -> String) -> String {
+    fn update(&self, key: &str, update: impl FnOnce(&str) -> String) -> String {
         sleep(Duration::from_millis(if self.fault == Fault::Slow { 40 } else { 1 }));
-        if self.fault == Fault::IgnoresCrowd && key == "crowd" {
+        if self.fault == Fault::HangsOnCrowdKey && key == "crowd" {
             sleep(Duration::MAX);
         }
         if self.fault == Fault::Hangs {
@@ -62,7 +61,7 @@ impl Clerk {
         let mut store = self.store.lock();
         let values = store.entry(key.to_owned()).or_default();
         let after =
-            if self.fault == Fault::DropsWrites { String::new() } else { change(&values[0]) };
+            if self.fault == Fault::DropsWrites { String::new() } else { update(&values[0]) };
         values[1] = std::mem::replace(&mut values[0], after);
         values[1].clone()
     }
@@ -75,22 +74,21 @@ impl kv::Clerk for Clerk {
         let store = self.store.lock();
         let values = store.get(key).cloned().unwrap_or_default();
         let value = &values[usize::from(stale)];
-        let end = if self.fault == Fault::MissesLast { value.rfind('x') } else { None };
+        let end = if self.fault == Fault::OmitsLastAppend { value.rfind('x') } else { None };
         value[..end.unwrap_or(value.len())].to_owned()
     }
 
     fn put(&self, key: &str, value: &str) {
-        self.change(key, |_| value.to_owned());
+        self.update(key, |_| value.to_owned());
     }
 
     fn append(&self, key: &str, value: &str) -> Option<String> {
-        let before = self.change(key, |before| format!("{before}{value}"));
+        let before = self.update(key, |before| format!("{before}{value}"));
         let reply = if self.misbehaves(Fault::LosesOldValue) { String::new() } else { before };
-        (self.fault != Fault::MissesLast).then_some(reply)
+        (self.fault != Fault::OmitsLastAppend).then_some(reply)
     }
 }
 
-/// Creates a harness whose clerks have this fault.
 fn harness(ctx: &Context, fault: Fault) -> Harness<Counter, Clerk> {
     ctx.set_columns(Columns::Operations);
     let cluster = Cluster::new(ctx, 3, Net::Reliable, Counter::make);
@@ -99,7 +97,7 @@ fn harness(ctx: &Context, fault: Fault) -> Harness<Counter, Clerk> {
 }
 
 /// A load with all server and network faults, which cannot affect these serverless clerks.
-const LOAD: Generic = Generic {
+const WORKLOAD: Generic = Generic {
     part: Some("3A"),
     clients: 4,
     servers: 3,
@@ -111,14 +109,14 @@ const LOAD: Generic = Generic {
 
 #[test]
 fn correct_clerks_pass() {
-    let body = |ctx: &Context| LOAD.run(&harness(ctx, Fault::None));
-    let Some(output) = ChildTest::new().run(|| test(&LOAD.title(), body)) else { return };
+    let body = |ctx: &Context| WORKLOAD.run(&harness(ctx, Fault::None));
+    let Some(output) = ChildTest::new().run(|| test(&WORKLOAD.title(), body)) else { return };
     assert!(output.passed(), "{}", output.stderr);
     output
         .assert_contains(&["Test: restarts, partitions, many clients (3A) ...\n  ... Passed --  "]);
 }
 
-/// The test itself would last for ever, and would never check its history.
+/// Without the early end, this test would time out before its history is checked.
 #[test]
 fn a_history_is_checked_when_the_clients_end_early() {
     let body = |ctx: &Context| {
@@ -137,8 +135,8 @@ fn a_history_is_checked_when_the_clients_end_early() {
 }
 
 #[test]
-fn crowd_without_replies_fails_after_ten_seconds() {
-    let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::IgnoresCrowd));
+fn many_clients_without_replies_fail_after_ten_seconds() {
+    let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::HangsOnCrowdKey));
     let Some(output) = ChildTest::new().run(|| test("Test: crowd", body)) else { return };
     output.assert_contains(&[" at 10.", "1100 of 1100 clients wait, and none has got a reply"]);
 }
@@ -148,7 +146,7 @@ fn crowd_without_replies_fails_after_ten_seconds() {
 fn servers_crash_and_are_partitioned() {
     let body = |ctx: &Context| {
         let h = harness(ctx, Fault::None);
-        LOAD.run(&h);
+        WORKLOAD.run(&h);
         assert_eq!(h.cluster().status().incarnations, [4; 3], "each server restarts three times");
         assert_eq!(h.cluster().connected(), [0, 1, 2]);
 
@@ -175,7 +173,7 @@ fn servers_crash_and_are_partitioned() {
 /// Without faults, the test takes only the time during which the clients run.
 #[test]
 fn iterations_take_the_requested_time() {
-    let load = Generic { crash: false, partitions: false, ..LOAD };
+    let load = Generic { crash: false, partitions: false, ..WORKLOAD };
     let body = move |ctx: &Context| {
         let (begin, iterations) = (ctx.elapsed(), 3 * load.iteration);
         load.run(&harness(ctx, Fault::None));
@@ -238,7 +236,7 @@ caught!(client_must_see_an_earlier_write, read_after_write, 1, 1, "history is no
 // Each of these tests has a faulty clerk, or a correct clerk with a wrong expectation.
 caught!(
     wrong_value_is_reported_with_the_expected_one,
-    |ctx, fault| LOAD.run(&harness(ctx, fault)),
+    |ctx, fault| WORKLOAD.run(&harness(ctx, fault)),
     Fault::StaleRead,
     1,
     "get wrong value, key ",
@@ -246,7 +244,7 @@ caught!(
 );
 caught!(
     value_before_an_append_is_checked,
-    |ctx, fault| LOAD.run(&harness(ctx, fault)),
+    |ctx, fault| WORKLOAD.run(&harness(ctx, fault)),
     Fault::LosesOldValue,
     1,
     "lacks the client's previous element:"
@@ -280,17 +278,16 @@ caught!(
     "operations completed too slowly: 1000 "
 );
 
-/// A `put_hash` whose hash is not the course's.
-fn put_own_hash(clerk: &Clerk, key: &str, text: &str) -> String {
-    clerk.change(key, |old| "#".repeat(old.len() + text.len()))
+fn put_custom_hash(clerk: &Clerk, key: &str, text: &str) -> String {
+    clerk.update(key, |old| "#".repeat(old.len() + text.len()))
 }
 
 /// Writes a key twice. `is_prescribed` says whether the lab prescribes the course's hash.
 fn put_hash_twice(ctx: &Context, (fault, is_prescribed): (Fault, bool)) {
     let client = harness(ctx, fault).make_clerk([0]);
     let hashes = match is_prescribed {
-        true => PutHash::fnv1a(put_own_hash),
-        false => PutHash::detect(&client, put_own_hash),
+        true => PutHash::fnv1a(put_custom_hash),
+        false => PutHash::detect(&client, put_custom_hash),
     };
     let mut value = String::new();
     (0..2).for_each(|_| hashes.write(&client, "k", "a", &mut value));
@@ -310,7 +307,7 @@ caught!(
 );
 
 #[test]
-fn own_hash_passes_with_a_warning() {
+fn custom_hash_passes_with_a_warning() {
     let run = || test("Test: own hash", |ctx| put_hash_twice(ctx, (Fault::None, false)));
     let Some(output) = ChildTest::new().run(run) else { return };
     assert!(output.passed(), "{}", output.stderr);
@@ -319,7 +316,7 @@ fn own_hash_passes_with_a_warning() {
 
 /// Clients read each other's keys here, so only the history check can detect stale reads.
 fn run_with_stale_reads(child_test: ChildTest) -> Option<ChildOutput> {
-    let load = Generic { random_keys: true, ..LOAD };
+    let load = Generic { random_keys: true, ..WORKLOAD };
     child_test
         .run(move || test(&load.title(), move |ctx| load.run(&harness(ctx, Fault::StaleRead))))
 }
@@ -348,7 +345,7 @@ fn non_linearizable_history_fails_the_test() {
 #[test]
 fn page_has_the_verdict_of_the_check() {
     let body = |ctx: &Context| {
-        let h = harness(ctx, Fault::MissesLast);
+        let h = harness(ctx, Fault::OmitsLastAppend);
         h.spawn_clients_and_wait(12, |number, client| {
             client.record_as(number);
             client.append("k", &format!("x{number}"));
@@ -427,7 +424,7 @@ fn each_part_of_a_test_prints_its_lines() {
 }
 
 #[test]
-fn a_stuck_first_write_keeps_the_other_clients_of_a_bulk_idle() {
+fn large_data_clients_wait_for_the_first_write() {
     let body = |ctx: &Context| harness(ctx, Fault::Hangs).check_sizes(Crashes::Restart);
     let Some(output) = ChildTest::new().run(|| test("Test: sizes", body)) else { return };
     output.assert_contains(&["client 0: ", "longer than 280 seconds"]);

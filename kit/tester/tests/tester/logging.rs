@@ -30,7 +30,7 @@ fn log_line_with_side_effects_is_reported_and_omitted_from_the_bundle() {
 
 #[test]
 #[expect(clippy::disallowed_methods, reason = "stands in for libtest")]
-fn a_bundle_does_not_switch_on_the_lines_of_another_test() {
+fn recording_does_not_enable_logging_in_other_tests() {
     let bundles = tempfile::tempdir().unwrap();
     let Some(output) = ChildTest::new().env("LAB_BUNDLE", bundles.path()).run(|| {
         let is_done = Arc::new(AtomicBool::new(false));
@@ -58,7 +58,7 @@ fn a_bundle_does_not_switch_on_the_lines_of_another_test() {
 }
 
 #[test]
-fn a_test_explorer_gets_the_report() {
+fn libtest_json_output_contains_the_report() {
     let child = ChildTest::new().env("RUSTC_BOOTSTRAP", "1");
     let child = child.arg("-Zunstable-options").arg("--format=json");
     let Some(output) = child.run(|| test("Test", logs_random_number)) else { return };

@@ -1,4 +1,5 @@
-//! Checks that the tester calls a server's optional methods only if their signatures match.
+//! Checks that the tester calls a server's optional methods only if their signatures match. A
+//! method with the same name but a different signature must still compile.
 
 #![allow(dead_code, reason = "the tester must not call most of these methods")]
 
@@ -18,10 +19,10 @@ macro_rules! inspect_server {
             $($method)*
         }
         tester::node! {
-            struct Tested(Server) without kill, is_leader;
+            struct ServerNode(Server) without kill, is_leader;
             replicas "same";
         }
-        let node = Tested(Arc::new(Server));
+        let node = ServerNode(Arc::new(Server));
         let mut replica = None;
         node.show_replica(&mut |index, state| replica = Some(format!("{index} {state:?}")));
         (node.describe(), replica)
@@ -71,7 +72,7 @@ struct View {
     term: u64,
 }
 
-/// Returns the term in the view of a lab with these items.
+/// Defines a lab module with these items, and returns the term that the tester reads from its view.
 macro_rules! view_term {
     ($($item:item)*) => {{
         mod lab {
@@ -84,7 +85,7 @@ macro_rules! view_term {
 }
 
 #[test]
-fn only_the_view_of_the_skeleton_is_read() {
+fn view_is_read_only_if_it_has_the_expected_type() {
     let of_skeleton = view_term! {
         pub(super) struct View { pub(super) term: u64 }
         impl Peer { pub(super) fn view(&self) -> Option<View> { Some(View { term: 3 }) } }

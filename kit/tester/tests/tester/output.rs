@@ -14,7 +14,7 @@ use tester::{
 use crate::counter::{Counter, get};
 
 /// A body that passes after this many calls to a server.
-fn passes(ctx: &Context, calls: u64) {
+fn make_calls(ctx: &Context, calls: u64) {
     let cluster = Cluster::new(ctx, 3, Net::Reliable, Counter::make);
     let clerk = cluster.clerk_ends();
     clerk.connect([0]);
@@ -26,7 +26,6 @@ fn passes(ctx: &Context, calls: u64) {
     ctx.print("a line between");
 }
 
-/// A body that starts a cluster of two servers, and then panics.
 fn panics(ctx: &Context, message: &str) {
     let _cluster = Cluster::new(ctx, 2, Net::Reliable, Counter::make);
     log::debug!(target: "INFO", "S0 is doomed");
@@ -41,14 +40,12 @@ fn report_file() -> (tempfile::TempPath, String) {
     (file, name)
 }
 
-/// Reads the entries of a report.
-fn entries(name: &str) -> Vec<serde_json::Value> {
+fn read_report(name: &str) -> Vec<serde_json::Value> {
     let text = fs::read_to_string(name).expect("the report is readable");
     text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
 }
 
-/// Returns one field of each entry.
-fn column(entries: &[serde_json::Value], field: &str) -> Vec<serde_json::Value> {
+fn field_values(entries: &[serde_json::Value], field: &str) -> Vec<serde_json::Value> {
     entries.iter().map(|entry| entry[field].clone()).collect()
 }
 
@@ -137,7 +134,7 @@ fn test_in_virtual_time_ignores_lab_clock() {
 #[test]
 fn passing_test_prints_the_course_lines() {
     let Some(output) =
-        ChildTest::new().run(|| test("Test: a child test that passes", |ctx| passes(ctx, 4)))
+        ChildTest::new().run(|| test("Test: a child test that passes", |ctx| make_calls(ctx, 4)))
     else {
         return;
     };
@@ -153,7 +150,7 @@ fn passing_test_prints_the_course_lines() {
 
 #[test]
 fn same_seed_prints_the_same_output() {
-    let lines = || Some(ChildTest::new().run(|| test("Test", |ctx| passes(ctx, 4)))?.stderr);
+    let lines = || Some(ChildTest::new().run(|| test("Test", |ctx| make_calls(ctx, 4)))?.stderr);
     let Some(first) = lines() else { return };
     assert_eq!(lines(), Some(first));
 }
@@ -300,7 +297,7 @@ fn warnings_fail_only_the_package_that_denies_them() {
 }
 
 #[test]
-fn final_actions_may_pass_the_limit_of_the_test() {
+fn teardown_may_exceed_the_time_limit() {
     test_in_virtual_time("Test: a late end", |ctx| {
         sleep(Duration::from_secs(119));
         ctx.at_end(|| sleep(Duration::from_secs(10)));
@@ -308,7 +305,7 @@ fn final_actions_may_pass_the_limit_of_the_test() {
 }
 
 /// A body that keeps a killed server in each of 70 clusters.
-fn keeps_servers(ctx: &Context) {
+fn leak_servers(ctx: &Context) {
     let network = TestNetwork::new(ctx, Net::Reliable);
     for group in 0..70 {
         let cluster = Cluster::on(&network, &format!("{group}-"), 2, Counter::make);
@@ -328,7 +325,7 @@ const LEAK_MESSAGE: &str = "server 1 (incarnation 2) is still there 10s after it
 fn leaked_server_fails_a_torture_test_X() {
     let body = |ctx: &Context| {
         ctx.forbid_leaks();
-        keeps_servers(ctx);
+        leak_servers(ctx);
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     assert!(!output.passed());
@@ -338,7 +335,7 @@ fn leaked_server_fails_a_torture_test_X() {
 #[test]
 #[expect(non_snake_case, reason = "the tag decides about the verdict")]
 fn leaked_server_is_a_warning_in_a_test_of_the_course_2B() {
-    let Some(output) = ChildTest::new().run(|| test("Test", keeps_servers)) else { return };
+    let Some(output) = ChildTest::new().run(|| test("Test", leak_servers)) else { return };
     assert!(output.passed(), "{}", output.stderr);
     output.assert_contains(&[&format!("warning: {LEAK_MESSAGE}"), "  ... Passed"]);
     assert_eq!(output.stderr.matches("warning: ").count(), 1, "{}", output.stderr);
@@ -380,7 +377,7 @@ fn a_repeated_run_explains_the_failure() {
 #[test]
 fn batch_prints_a_summary() {
     let batch = ChildTest::new().env("LAB_RUNS", "5");
-    let Some(output) = batch.run(|| test("Test", |ctx| passes(ctx, 4))) else { return };
+    let Some(output) = batch.run(|| test("Test", |ctx| make_calls(ctx, 4))) else { return };
     assert!(output.passed());
     assert!(!output.stderr.contains("..."), "{}", output.stderr);
     output.assert_contains(&[
@@ -408,8 +405,8 @@ fn batch_stops_at_the_first_failure() {
 
 #[test]
 fn lab_check_shows_a_first_run_that_differs() {
-    static SECONDS: AtomicU64 = AtomicU64::new(7);
-    let body = |_: &Context| sleep(Duration::from_secs(SECONDS.swap(1, Ordering::Relaxed)));
+    static SLEEP_SECS: AtomicU64 = AtomicU64::new(7);
+    let body = |_: &Context| sleep(Duration::from_secs(SLEEP_SECS.swap(1, Ordering::Relaxed)));
     let Some(output) = ChildTest::new().env("LAB_CHECK", "1").run(|| test("Test", body)) else {
         return;
     };
@@ -439,7 +436,7 @@ fn lab_check_detects_a_run_that_does_not_repeat() {
 #[test]
 fn lab_check_passes_a_deterministic_test() {
     let check = ChildTest::new().env("LAB_CHECK", "1");
-    let Some(output) = check.run(|| test("Test", |ctx| passes(ctx, 4))) else { return };
+    let Some(output) = check.run(|| test("Test", |ctx| make_calls(ctx, 4))) else { return };
     assert!(output.passed());
 }
 
@@ -458,7 +455,7 @@ fn debug_lines_are_printed_on_failure() {
 #[test]
 fn nocapture_prints_debug_lines_of_a_passing_test() {
     let verbose = ChildTest::new().env("VERBOSE", "1");
-    let run = |child_test: ChildTest| child_test.run(|| test("Test", |ctx| passes(ctx, 4)));
+    let run = |child_test: ChildTest| child_test.run(|| test("Test", |ctx| make_calls(ctx, 4)));
     let Some(captured) = run(verbose.clone()) else { return };
     assert!(!captured.stderr.contains(" INFO S0 was called"), "{}", captured.stderr);
     captured.assert_contains(&["note: add `-- --nocapture` to see the debug lines"]);
@@ -477,7 +474,7 @@ fn rust_log_selects_lines_in_addition_to_verbose() {
         ("off", "1", [true, true]),
     ] {
         let child = ChildTest::new().env("RUST_LOG", filter).env("VERBOSE", verbose);
-        let run = child.arg("--nocapture").run(|| test("Test", |ctx| passes(ctx, 4)));
+        let run = child.arg("--nocapture").run(|| test("Test", |ctx| make_calls(ctx, 4)));
         let Some(output) = run else { return };
         let shown = [" TEST S0 boots", " INFO S0 was called"].map(|it| output.stderr.contains(it));
         assert_eq!(shown, expected, "{filter}: {}", output.stderr);
@@ -561,7 +558,7 @@ fn debug_lines_do_not_affect_the_run() {
     let hash = |verbose| {
         let (_file, name) = report_file();
         let child_test = ChildTest::new().env("VERBOSE", verbose).env("LAB_REPORT", &name);
-        let output = child_test.run(|| test("Test", |ctx| passes(ctx, 4)))?;
+        let output = child_test.run(|| test("Test", |ctx| make_calls(ctx, 4)))?;
         assert!(output.passed());
         fs::read_to_string(&name)
             .expect("the report is readable")
@@ -577,14 +574,14 @@ fn debug_lines_do_not_affect_the_run() {
 fn each_run_is_reported() {
     let (_file, name) = report_file();
     let batch = ChildTest::new().env("LAB_REPORT", &name).env("LAB_RUNS", "2");
-    if batch.run(|| test("Test", |ctx| passes(ctx, 4))).is_none() {
+    if batch.run(|| test("Test", |ctx| make_calls(ctx, 4))).is_none() {
         return;
     }
-    let entries = entries(&name);
-    assert_eq!(column(&entries, "verdict"), ["passed", "passed"]);
-    assert_eq!(column(&entries, "seed"), ["0x2a", "0x2b"]);
-    assert_eq!(column(&entries, "rpcs"), [4, 4]);
-    assert_eq!(column(&entries, "ops"), [4, 4]);
+    let entries = read_report(&name);
+    assert_eq!(field_values(&entries, "verdict"), ["passed", "passed"]);
+    assert_eq!(field_values(&entries, "seed"), ["0x2a", "0x2b"]);
+    assert_eq!(field_values(&entries, "rpcs"), [4, 4]);
+    assert_eq!(field_values(&entries, "ops"), [4, 4]);
 }
 
 #[test]
@@ -597,15 +594,15 @@ fn failures_are_reported_with_message_and_location() {
             return;
         }
     }
-    let entries = entries(&name);
+    let entries = read_report(&name);
     assert_eq!(
-        column(&entries, "verdict"),
+        field_values(&entries, "verdict"),
         ["failed", "failed"],
         "a second process appends to the report"
     );
-    assert_eq!(column(&entries, "seed"), ["0x2a", "0x2a"]);
-    assert_eq!(column(&entries, "rpcs"), [0, 0]);
-    assert_eq!(column(&entries, "ops"), [0, 0]);
+    assert_eq!(field_values(&entries, "seed"), ["0x2a", "0x2a"]);
+    assert_eq!(field_values(&entries, "rpcs"), [0, 0]);
+    assert_eq!(field_values(&entries, "ops"), [0, 0]);
     assert_eq!(entries[1]["panic"], "the body went wrong");
     assert!(entries[1]["place"].as_str().expect("`place` is a string").contains("output.rs:"));
 }
@@ -613,7 +610,7 @@ fn failures_are_reported_with_message_and_location() {
 #[test]
 fn unwritable_report_ends_the_process() {
     let child_test = ChildTest::new().env("LAB_REPORT", "/nowhere/at/all");
-    let Some(output) = child_test.run(|| test("Test", |ctx| passes(ctx, 4))) else { return };
+    let Some(output) = child_test.run(|| test("Test", |ctx| make_calls(ctx, 4))) else { return };
     assert_eq!(output.status, Some(2));
     output.assert_contains(&["error: LAB_REPORT=/nowhere/at/all: cannot be written: "]);
     assert_eq!(output.stderr.lines().count(), 1, "{}", output.stderr);

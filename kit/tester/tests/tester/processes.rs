@@ -13,16 +13,16 @@ use tester::{ChildOutput, ChildTest, Cluster, Context, CrashPoint, Net, Node, Se
 use crate::counter::{Counter, get};
 
 /// State that is not persisted, so a crash must reset it.
-static CALLS: AtomicU64 = AtomicU64::new(0);
+static VOLATILE_CALL_COUNT: AtomicU64 = AtomicU64::new(0);
 
-/// A counter with more methods.
+/// A counter with extra RPCs that inspect or terminate its process.
 struct ProbedCounter(Arc<Counter>);
 
 impl Node for ProbedCounter {
     fn services(&self) -> Vec<Service> {
         let [caller, saver] = [(); 2].map(|()| Arc::clone(&self.0));
         let probe = Service::new("Probe")
-            .method("Static", |(): ()| CALLS.fetch_add(1, Relaxed) + 1)
+            .method("Static", |(): ()| VOLATILE_CALL_COUNT.fetch_add(1, Relaxed) + 1)
             .method("Pid", |(): ()| std::process::id())
             .method("Reaches", move |other: usize| caller.reaches(other))
             .method("Append", move |byte: u8| {
@@ -61,7 +61,7 @@ tester::portable! {
 }
 
 /// Starts two servers, and returns the ends of a clerk too.
-fn start(ctx: &Context) -> (Cluster<Box<dyn Node>>, Vec<ClientEnd>) {
+fn start_cluster(ctx: &Context) -> (Cluster<Box<dyn Node>>, Vec<ClientEnd>) {
     let cluster = Cluster::new(ctx, 2, Net::Reliable, server);
     let clerk = cluster.clerk_ends();
     clerk.connect([0, 1]);
@@ -94,7 +94,7 @@ fn assert_passed(output: &ChildOutput) {
 #[test]
 fn only_saved_state_survives_a_crash() {
     let body = |ctx: &Context| {
-        let (cluster, ends) = start(ctx);
+        let (cluster, ends) = start_cluster(ctx);
         let statics = || [0, 1].map(|i| ends[i].call::<_, u64>("Probe.Static", &()));
         let append = |byte: u8| ends[1].call::<_, (Vec<u8>, Vec<u8>)>("Probe.Append", &byte);
         assert_eq!([statics(), statics()], [[Some(1); 2], [Some(2); 2]]);
@@ -115,7 +115,7 @@ fn only_saved_state_survives_a_crash() {
 #[test]
 fn the_network_carries_and_counts_each_call_once() {
     let body = |ctx: &Context| {
-        let (cluster, ends) = start(ctx);
+        let (cluster, ends) = start_cluster(ctx);
         let reaches = || ends[0].call::<_, bool>("Probe.Reaches", &1_usize);
         assert_eq!(reaches(), Some(true));
         // An argument of 8 bytes, and replies of 8 bytes and 1 byte.
@@ -132,7 +132,7 @@ fn the_network_carries_and_counts_each_call_once() {
 fn no_reply_overtakes_a_save_and_a_pause_delays_it() {
     let body = |ctx: &Context| {
         let faults = Faults::new(ctx);
-        let (cluster, ends) = start(ctx);
+        let (cluster, ends) = start_cluster(ctx);
         let machine = cluster.machine(0).expect("the test has faults");
         machine.crash_at(Some(CrashPoint { after: 1, saved: false }));
         assert_eq!([get(&ends[0]), get(&ends[0])], [Some(1), None]);
@@ -153,7 +153,7 @@ fn no_reply_overtakes_a_save_and_a_pause_delays_it() {
 #[test]
 fn a_process_that_ends_by_itself_fails_the_test() {
     let body = |ctx: &Context| {
-        let (_cluster, ends) = start(ctx);
+        let (_cluster, ends) = start_cluster(ctx);
         ends[1].call::<_, ()>("Probe.End", &std::env::var("HOW").expect("the parent sets it"));
     };
     let (words, here) = ("the last lines of S1:\n      my last words\n", "tester/processes.rs:");
@@ -179,7 +179,7 @@ fn a_process_that_ends_by_itself_fails_the_test() {
 fn no_process_outlives_a_killed_test() {
     let body = |ctx: &Context| {
         let faults = Faults::new(ctx);
-        let (_cluster, ends) = start(ctx);
+        let (_cluster, ends) = start_cluster(ctx);
         ctx.print(&format!("pids {} {}", pid(&ends[0]), pid(&ends[1])));
         faults.set([Kind::Pause.of(0)]);
         let _ = Command::new("sh").args(["-c", "kill -KILL $PPID"]).status();
@@ -197,7 +197,7 @@ fn no_process_outlives_a_killed_test() {
 #[test]
 fn a_test_without_processes_says_so_and_fails() {
     let run = || match std::env::var("HOW").expect("the parent sets it").as_str() {
-        "virtual time" => tester::test_in_virtual_time("Test", |ctx| drop(start(ctx))),
+        "virtual time" => tester::test_in_virtual_time("Test", |ctx| drop(start_cluster(ctx))),
         "no server" => tester::test("Test", |_| ()),
         _ => tester::test("Test", |ctx| drop(Cluster::new(ctx, 1, Net::Reliable, Counter::make))),
     };

@@ -75,7 +75,6 @@ fn the_edits_of_a_release_are_applied() {
     }
 }
 
-/// A clerk for a harness that makes no requests.
 struct UnusedClerk;
 
 impl Clerk for UnusedClerk {

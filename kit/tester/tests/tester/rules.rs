@@ -9,7 +9,7 @@ use labrt::sync::Mutex;
 use tester::rules::{Kind, Rules};
 use tester::{ChildOutput, ChildTest, Cluster, Context, Net, test};
 
-/// A server with a number. As a replica, it counts the calls as its index.
+/// A server that stores a number. Its applied index is the number of calls it has handled.
 #[derive(Default)]
 struct Register(Mutex<(u64, i64)>);
 
@@ -34,7 +34,7 @@ impl Register {
 }
 
 tester::node! {
-    struct Single(Register) without kill, is_leader;
+    struct PlainNode(Register) without kill, is_leader;
 }
 
 tester::node! {
@@ -42,7 +42,7 @@ tester::node! {
     replicas "replicas agree";
 }
 
-fn set<N: tester::Node>(cluster: &Cluster<N>, server: usize, value: i64) {
+fn set_value<N: tester::Node>(cluster: &Cluster<N>, server: usize, value: i64) {
     let ends = cluster.clerk_ends();
     ends.connect([server]);
     ends.ends()[server].call::<_, ()>("Register.Set", &value).expect("the network is reliable");
@@ -56,30 +56,30 @@ fn never_decreases() -> Rules<i64> {
     })
 }
 
-/// Sets these values at server 1, and then fails or not.
-fn run(
+/// Writes `values` to server 1 in a child test, which then fails if `fails` is set.
+fn run_writes(
     child: ChildTest,
-    view: fn(&Single) -> Option<i64>,
+    view: fn(&PlainNode) -> Option<i64>,
     values: &'static [i64],
     fails: bool,
 ) -> Option<ChildOutput> {
     child.run(|| {
         test("Test", move |ctx: &Context| {
-            let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Single(Arc::default()));
+            let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| PlainNode(Arc::default()));
             cluster.check_rules(never_decreases(), view);
-            values.iter().for_each(|&value| set(&cluster, 1, value));
+            values.iter().for_each(|&value| set_value(&cluster, 1, value));
             assert!(!fails, "the symptom");
         });
     })
 }
 
-const VIEW: fn(&Single) -> Option<i64> = |node| node.0.view();
+const READ_VIEW: fn(&PlainNode) -> Option<i64> = |node| node.0.view();
 
 const VIOLATION: &str = "S1 breaks rule 1 of book/src/labs/raft-2a.md: the number falls";
 
 #[test]
 fn a_broken_rule_fails_at_its_step_X() {
-    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
+    let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3], true) else { return };
     output.assert_contains(&[
         VIOLATION,
         "rule    The term of a server never decreases.\n",
@@ -94,14 +94,14 @@ fn a_broken_rule_fails_at_its_step_X() {
 
 #[test]
 fn a_test_of_the_course_only_warns_2A() {
-    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3, 1], false) else { return };
+    let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3, 1], false) else { return };
     assert!(output.passed());
     assert_eq!(output.stderr.matches(VIOLATION).count(), 1, "{}", output.stderr);
 }
 
 #[test]
-fn the_warning_heads_a_later_report_2A() {
-    let Some(output) = run(ChildTest::new(), VIEW, &[5, 3], true) else { return };
+fn violation_precedes_a_later_failure_2A() {
+    let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3], true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
     let offsets =
         [VIOLATION, "message Register.Set 3", "the symptom"].map(|text| report.find(text));
@@ -111,13 +111,14 @@ fn the_warning_heads_a_later_report_2A() {
 #[test]
 fn a_variable_switches_the_rules_off_X() {
     let child = ChildTest::new().env("LAB_VIEWS", "0");
-    let Some(output) = run(child, VIEW, &[5, 3], false) else { return };
+    let Some(output) = run_writes(child, READ_VIEW, &[5, 3], false) else { return };
     assert!(output.passed() && !output.stderr.contains("rule "), "{}", output.stderr);
 }
 
 #[test]
 fn an_impossible_view_ends_the_checks_X() {
-    let Some(output) = run(ChildTest::new(), |node| Some(node.0.view()? - 1), &[5, 3], false)
+    let Some(output) =
+        run_writes(ChildTest::new(), |node| Some(node.0.view()? - 1), &[5, 3], false)
     else {
         return;
     };
@@ -127,7 +128,7 @@ fn an_impossible_view_ends_the_checks_X() {
 
 #[test]
 fn a_view_that_becomes_impossible_breaks_a_rule_X() {
-    let Some(output) = run(ChildTest::new(), VIEW, &[5, -1], false) else { return };
+    let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, -1], false) else { return };
     assert!(!output.passed());
     output.assert_contains(&[
         "state stays possible: negative",
@@ -139,34 +140,34 @@ fn a_view_that_becomes_impossible_breaks_a_rule_X() {
 
 #[test]
 fn a_panicking_view_is_not_reported_as_missing_X() {
-    let Some(output) = run(ChildTest::new(), |_| panic!("oops"), &[5], true) else { return };
+    let Some(output) = run_writes(ChildTest::new(), |_| panic!("oops"), &[5], true) else { return };
     output.assert_contains(&["warning: the view of S0 panics", "oops"]);
     assert!(!output.stderr.contains("with a view"), "{}", output.stderr);
 }
 
 #[test]
 fn the_rules_go_on_after_a_panic_of_the_view_2A() {
-    let view = |node: &Single| node.0.view().inspect(|&value| assert!(value != 4, "oops"));
-    let Some(output) = run(ChildTest::new(), view, &[4, 5, 3], false) else { return };
+    let view = |node: &PlainNode| node.0.view().inspect(|&value| assert!(value != 4, "oops"));
+    let Some(output) = run_writes(ChildTest::new(), view, &[4, 5, 3], false) else { return };
     assert!(output.passed());
     output.assert_contains(&["warning: the view of S1 panics", "oops", VIOLATION, "LAB_VIEWS=0"]);
 }
 
 #[test]
 fn a_blocking_view_counts_as_locked_X() {
-    let view = |node: &Single| {
+    let view = |node: &PlainNode| {
         let _held = node.0.0.lock();
         Some(node.0.0.lock().1)
     };
-    let Some(output) = run(ChildTest::new(), view, &[5], false) else { return };
+    let Some(output) = run_writes(ChildTest::new(), view, &[5], false) else { return };
     assert!(output.passed() && !output.stderr.contains("warning:"), "{}", output.stderr);
 }
 
 #[test]
 fn passing_runs_mention_a_spent_budget_once_X() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Single(Arc::default()));
-        cluster.check_rules(Rules::new(()).within(1, |_| 1), VIEW);
+        let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| PlainNode(Arc::default()));
+        cluster.check_rules(Rules::new(()).within(1, |_| 1), READ_VIEW);
     };
     let child = ChildTest::new().env("LAB_RUNS", "3");
     let Some(output) = child.run(|| test("Test", body)) else { return };
@@ -175,18 +176,20 @@ fn passing_runs_mention_a_spent_budget_once_X() {
 }
 
 #[test]
-fn without_a_view_a_failure_offers_one_X() {
-    let Some(output) = run(ChildTest::new(), |_| None, &[5, 3], true) else { return };
+fn failure_suggests_adding_a_view_X() {
+    let Some(output) = run_writes(ChildTest::new(), |_| None, &[5, 3], true) else { return };
     output.assert_contains(&["the symptom", "with a view, the tests could name the step"]);
 }
 
 #[test]
 fn a_finding_says_whether_the_view_is_missing_X() {
-    const HAS_VIEW: &str = "HAS_VIEW";
-    let view = |node: &Single| std::env::var_os(HAS_VIEW).and(node.0.view());
+    const HAS_VIEW_VAR: &str = "HAS_VIEW";
+    let view = |node: &PlainNode| std::env::var_os(HAS_VIEW_VAR).and(node.0.view());
     let report = tempfile::NamedTempFile::new().unwrap();
-    for child in [ChildTest::new().env(HAS_VIEW, "1"), ChildTest::new()] {
-        let Some(_) = run(child.env("LAB_REPORT", report.path()), view, &[5], true) else { return };
+    for child in [ChildTest::new().env(HAS_VIEW_VAR, "1"), ChildTest::new()] {
+        let Some(_) = run_writes(child.env("LAB_REPORT", report.path()), view, &[5], true) else {
+            return;
+        };
     }
     let lines = std::fs::read_to_string(report.path()).unwrap();
     let lacks = Vec::from_iter(lines.lines().map(|line| line.contains("\"lacks_view\":true")));
@@ -196,15 +199,15 @@ fn a_finding_says_whether_the_view_is_missing_X() {
 #[test]
 fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| PlainNode(Arc::default()));
         let rules = Rules::<i64, Option<tester::rules::Step<i64>>>::new(None)
             .remember(|reply, step| *reply = (step.kind == Kind::Reply).then(|| step.clone()))
             .rule("a reply holds", |reply, step, _| match reply {
                 Some(reply) if step.kind == Kind::Start => Err(reply.broke("it is lost")),
                 _ => Ok(()),
             });
-        cluster.check_rules(rules, VIEW);
-        set(&cluster, 0, 7);
+        cluster.check_rules(rules, READ_VIEW);
+        set_value(&cluster, 0, 7);
         cluster.restart(0);
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
@@ -212,13 +215,13 @@ fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
 }
 
 #[test]
-fn a_start_that_shows_late_is_not_blamed_on_a_lock_X() {
+fn late_observed_startup_is_not_blamed_on_a_lock_X() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| PlainNode(Arc::default()));
         let rules =
             Rules::<i64>::new(()).rule("none starts", |(), step, _| Err(step.broke("it does")));
-        cluster.check_rules(rules, |node: &Single| node.0.view().filter(|&value| value > 0));
-        set(&cluster, 0, 7);
+        cluster.check_rules(rules, |node: &PlainNode| node.0.view().filter(|&value| value > 0));
+        set_value(&cluster, 0, 7);
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     output.assert_contains(&["S0 breaks the rule that none starts: it does", " s, its start\n"]);
@@ -227,25 +230,25 @@ fn a_start_that_shows_late_is_not_blamed_on_a_lock_X() {
 #[test]
 fn a_report_says_when_the_budget_of_the_rules_was_spent_X() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Single(Arc::default()));
-        cluster.check_rules(Rules::new(()).within(1, |_| 1), VIEW);
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| PlainNode(Arc::default()));
+        cluster.check_rules(Rules::new(()).within(1, |_| 1), READ_VIEW);
         labrt::thread::sleep(tester::ms(2000));
-        set(&cluster, 0, 7);
+        set_value(&cluster, 0, 7);
         panic!("the symptom");
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     output.assert_contains(&["note: after 2.00", " s, no rules were checked"]);
 }
 
-const DIFFERENCE: &str =
+const DIVERGENCE: &str =
     r#"at index 2 it has state["value"] = 6, but S0 had state["value"] = 5 there"#;
 
-/// Lets two replicas diverge, and then fails or not.
-fn diverge(fails: bool) -> Option<ChildOutput> {
+/// Makes two replicas diverge in a child test, which then fails if `fails` is set.
+fn run_diverging_replicas(fails: bool) -> Option<ChildOutput> {
     let body = move |ctx: &Context| {
         let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| Replica(Arc::default()));
         for (server, value) in [(0, 4), (0, 5), (1, 4), (1, 6)] {
-            set(&cluster, server, value);
+            set_value(&cluster, server, value);
         }
         assert!(!fails, "the symptom");
     };
@@ -254,20 +257,20 @@ fn diverge(fails: bool) -> Option<ChildOutput> {
 
 #[test]
 fn replicas_must_agree_at_an_index_X() {
-    let Some(output) = diverge(false) else { return };
-    output.assert_contains(&[DIFFERENCE, "hint: the view itself may be wrong: `show_replica`"]);
+    let Some(output) = run_diverging_replicas(false) else { return };
+    output.assert_contains(&[DIVERGENCE, "hint: the view itself may be wrong: `show_replica`"]);
 }
 
 #[test]
 fn a_passing_test_of_the_course_compares_no_replicas_3A() {
-    let Some(output) = diverge(false) else { return };
-    assert!(output.passed() && !output.stderr.contains(DIFFERENCE), "{}", output.stderr);
+    let Some(output) = run_diverging_replicas(false) else { return };
+    assert!(output.passed() && !output.stderr.contains(DIVERGENCE), "{}", output.stderr);
 }
 
 #[test]
 fn the_replay_of_a_failure_compares_the_replicas_3A() {
-    let Some(output) = diverge(true) else { return };
+    let Some(output) = run_diverging_replicas(true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
-    let offsets = [DIFFERENCE, "the symptom"].map(|text| report.find(text));
+    let offsets = [DIVERGENCE, "the symptom"].map(|text| report.find(text));
     assert!(offsets.is_sorted() && offsets[0].is_some(), "{report}");
 }

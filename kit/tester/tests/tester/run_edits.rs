@@ -38,9 +38,9 @@ fn limits_reduce_counts_and_skip_a_workload_that_needs_more() {
 }
 
 /// A server whose calls change its state twice, under one lock.
-struct Doubler(Arc<Mutex<u64>>);
+struct TwoStepCounter(Arc<Mutex<u64>>);
 
-impl Node for Doubler {
+impl Node for TwoStepCounter {
     fn services(&self) -> Vec<Service> {
         let state = Arc::clone(&self.0);
         vec![Service::new("Doubler").method("Add", move |(): ()| {
@@ -65,8 +65,9 @@ impl Node for Doubler {
 #[test]
 fn trial_run_with_one_idle_server_passes() {
     let body = |ctx: &Context| {
-        let _cluster =
-            Cluster::new(ctx, Amount::Servers.up_to(3), Net::Reliable, |_| Doubler(Arc::default()));
+        let _cluster = Cluster::new(ctx, Amount::Servers.up_to(3), Net::Reliable, |_| {
+            TwoStepCounter(Arc::default())
+        });
         (1..Amount::Operations.up_to(2)).for_each(|_| ctx.add_op());
         ctx.fatal("no progress")
     };
@@ -81,7 +82,7 @@ fn trial_run_with_one_idle_server_passes() {
 #[test]
 fn lossless_run_gets_all_replies_up_to_its_limit() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 1, Net::Unreliable, |_| Doubler(Arc::default()));
+        let cluster = Cluster::new(ctx, 1, Net::Unreliable, |_| TwoStepCounter(Arc::default()));
         let clerk = cluster.clerk_ends();
         clerk.connect([0]);
         (0..100).for_each(|_| clerk.ends()[0].call::<_, ()>("Doubler.Add", &()).unwrap());
@@ -94,7 +95,7 @@ fn lossless_run_gets_all_replies_up_to_its_limit() {
 #[test]
 fn the_trace_has_partitions_and_each_unlocked_state() {
     let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 3, Net::Reliable, |_| Doubler(Arc::default()));
+        let cluster = Cluster::new(ctx, 3, Net::Reliable, |_| TwoStepCounter(Arc::default()));
         cluster.partition(&[&[0, 2], &[1]]);
         let clerk = cluster.clerk_ends();
         clerk.connect([1]);

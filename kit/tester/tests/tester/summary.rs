@@ -11,25 +11,25 @@ use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
 /// S0 is the primary. Two bugs: it ignores a failed forward, and `Cut` panics on short values.
 struct Store {
     backup: ClientEnd,
-    /// A hash map, so that its order could disturb the comparison of descriptions.
+    /// A hash map, to check that iteration order does not affect the comparison of states.
     data: Mutex<labrt::collections::HashMap<String, String>>,
 }
 
-type Pair = (String, String);
+type KeyValue = (String, String);
 
 impl Store {
-    fn append(&self, (key, value): &Pair) {
+    fn append(&self, (key, value): &KeyValue) {
         self.data.lock().entry(key.clone()).or_default().push_str(value);
     }
 
     fn services(self: &Arc<Self>) -> Vec<Service> {
         let [primary, backup, reader, cutter] = [(); 4].map(|()| Arc::clone(self));
         let service = Service::new("Store")
-            .method("Append", move |pair: Pair| {
+            .method("Append", move |pair: KeyValue| {
                 primary.append(&pair);
                 primary.backup.call::<_, ()>("Store.Forward", &pair);
             })
-            .method("Forward", move |pair: Pair| backup.append(&pair))
+            .method("Forward", move |pair: KeyValue| backup.append(&pair))
             .method("Get", move |key: String| reader.data.lock().get(&key).cloned())
             .method("Cut", move |key: String| {
                 cutter.data.lock().entry(key).or_default().drain(..9);
@@ -55,7 +55,7 @@ tester::node! {
 }
 
 /// Starts two servers. Returns them, and the ends of a client.
-fn start(ctx: &Context) -> (Cluster<StoreNode>, Vec<ClientEnd>) {
+fn start_cluster(ctx: &Context) -> (Cluster<StoreNode>, Vec<ClientEnd>) {
     let cluster = Cluster::new(ctx, 2, Net::Reliable, move |setup| {
         let backup = setup.ends[1].clone();
         let store = Arc::new(Store { backup, data: Mutex::default() });
@@ -95,7 +95,7 @@ fn assert_lines(report: &str, texts: &[&str]) {
 }
 
 fn misses_a_write(ctx: &Context) {
-    let (cluster, ends) = start(ctx);
+    let (cluster, ends) = start_cluster(ctx);
     append(&ends[0], "k", "first");
     add_noise(&ends[0]);
     cluster.disconnect(1);
@@ -108,7 +108,7 @@ fn misses_a_write(ctx: &Context) {
 }
 
 #[test]
-fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_it() {
+fn wrong_value_summary_shows_the_write_and_the_lost_message() {
     let report = report!(misses_a_write);
     let steps = [
         r#"the history of "k""#,
@@ -125,7 +125,7 @@ fn a_wrong_value_leads_to_its_write_and_to_the_message_that_should_have_carried_
 }
 
 fn reads_from_the_former_primary(ctx: &Context) {
-    let (_cluster, ends) = start(ctx);
+    let (_cluster, ends) = start_cluster(ctx);
     append(&ends[0], "k", "first");
     append(&ends[1], "takeover", "now");
     append(&ends[1], "k", "second");
@@ -154,7 +154,7 @@ fn summary_fits_a_terminal_and_locates_each_change() {
 
 /// Counts to 40 in a state that is too long to be read each time, and fails much later.
 fn counts_then_sleeps(ctx: &Context, is_locked: bool) {
-    let _cluster = start(ctx);
+    let _cluster = start_cluster(ctx);
     let count = Arc::new(Mutex::new(0));
     let shown = Arc::clone(&count);
     let padding = "-".repeat(1 << 20);
@@ -184,7 +184,7 @@ fn the_last_state_of_a_locked_server_has_its_own_time() {
 
 /// S2 changes `first` while its description is locked: by another thread, or by the writer itself.
 fn writes_while_locked(ctx: &Context, is_own_lock: bool) {
-    let _cluster = start(ctx);
+    let _cluster = start_cluster(ctx);
     let locks = Arc::new([Mutex::new(0), Mutex::new(0)]);
     let shown = Arc::clone(&locks);
     ctx.describe_server(2, move || {
@@ -205,7 +205,7 @@ fn writes_while_locked(ctx: &Context, is_own_lock: bool) {
 }
 
 #[test]
-fn a_hidden_change_is_not_given_to_a_later_lock() {
+fn unobserved_change_is_not_blamed_on_later_lock() {
     fn body(ctx: &Context) {
         writes_while_locked(ctx, false);
     }
@@ -213,7 +213,7 @@ fn a_hidden_change_is_not_given_to_a_later_lock() {
 }
 
 #[test]
-fn a_hidden_change_belongs_to_the_lock_around_it() {
+fn unobserved_change_is_blamed_on_enclosing_lock() {
     fn body(ctx: &Context) {
         writes_while_locked(ctx, true);
     }
@@ -233,14 +233,14 @@ fn a_description_that_panics_is_reported() {
 }
 
 fn panics_in_std(ctx: &Context) {
-    let (_cluster, ends) = start(ctx);
+    let (_cluster, ends) = start_cluster(ctx);
     append(&ends[0], "k", "short");
     add_noise(&ends[0]);
     ends[1].call::<_, ()>("Store.Cut", "k");
 }
 
 #[test]
-fn a_panic_leads_to_its_call() {
+fn summary_shows_the_rpc_that_panicked() {
     let steps = [
         r#"Forward ["k", "short"]"#,
         r#"test → S1 Cut "k" (its handler panics)"#,
@@ -251,7 +251,7 @@ fn a_panic_leads_to_its_call() {
 
 fn never_returns(ctx: &Context) {
     ctx.set_limit(ms(5000));
-    let (_cluster, ends) = start(ctx);
+    let (_cluster, ends) = start_cluster(ctx);
     add_noise(&ends[0]);
     tester::note_wait(1, || "waits for a value".to_owned());
     while ends[1].call::<_, Option<String>>("Store.Get", "k") == Some(None) {
@@ -260,13 +260,13 @@ fn never_returns(ctx: &Context) {
 }
 
 #[test]
-fn a_time_limit_leads_to_the_wait_and_its_replies() {
+fn timeout_summary_shows_the_wait_and_its_replies() {
     let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× null"#];
     assert_lines(&report!(never_returns), &steps);
 }
 
 fn gets_a_duplicate(ctx: &Context) {
-    let (_cluster, ends) = start(ctx);
+    let (_cluster, ends) = start_cluster(ctx);
     let late = tester::LateRequests::in_order();
     late.set(1000);
     append(&late.wrap(&ends[0]), "k", "once");
@@ -287,7 +287,7 @@ fn a_duplicate_request_is_labelled() {
 }
 
 #[test]
-fn only_a_note_that_can_matter_is_printed() {
+fn only_a_relevant_requirement_is_printed() {
     fn body(ctx: &Context) {
         for rule in [tester::ONE_SERVER_RULE, tester::LateRequests::RULE, "patience", "luck"] {
             ctx.asks_more(rule);
@@ -303,7 +303,7 @@ fn only_a_note_that_can_matter_is_printed() {
 fn a_report_without_a_stall_has_no_hint_about_stalls() {
     fn body(ctx: &Context) {
         let _faults = Faults::new(ctx);
-        let (cluster, _) = start(ctx);
+        let (cluster, _) = start_cluster(ctx);
         Walk::new(ctx).over(&cluster, Crashes::Never).round(ms(1));
         tester::fail!(NoProgress, "no leader");
     }
@@ -399,7 +399,7 @@ fn a_run_that_passes_can_be_searched() {
 #[test]
 fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
     fn body(ctx: &Context) {
-        let _cluster = start(ctx);
+        let _cluster = start_cluster(ctx);
         let wait = ms(std::env::var("WAIT").unwrap().parse().unwrap());
         loop {
             tester::trace_call(|| "get(k)".to_owned(), || sleep(wait));
@@ -413,7 +413,7 @@ fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
 
 fn interrupts_a_save_of_the_second_service(ctx: &Context) {
     let faults = tester::faults::Faults::new(ctx);
-    let (first, ends) = start(ctx);
+    let (first, ends) = start_cluster(ctx);
     append(&ends[0], "k", "of the first service");
     drop(first);
     let second = Cluster::new(ctx, 2, Net::Reliable, move |setup| {
@@ -436,8 +436,8 @@ fn a_restart_names_its_interrupted_save_and_a_new_server_is_not_a_restart() {
 }
 
 fn waits_for_the_second_service(ctx: &Context) {
-    drop(start(ctx));
-    let _second = start(ctx);
+    drop(start_cluster(ctx));
+    let _second = start_cluster(ctx);
     sleep(ms(2000));
     tester::fail!(NoProgress { waiting: "a reply" }, "a failure");
 }

@@ -10,25 +10,23 @@ use labrt::thread::{go, on_behalf_of};
 use tester::faults::{Class, Crashes, Faults, Walk};
 use tester::{ChildOutput, ChildTest, Cluster, Context, Net, Node, Setup, ms};
 
-/// What happened during the workload, in which S0 sends two notes to S1.
+/// What happened during the workload, in which S0 sends two messages ("notes") to S1.
 #[derive(Default)]
 struct Observations {
     /// Whether the workload has advanced to the second note.
-    advanced: AtomicBool,
+    in_phase_two: AtomicBool,
     /// How often each note has arrived.
     arrivals: [AtomicU64; 2],
-    /// How many notes S1 has begun to save.
-    saves: AtomicU64,
+    saves_started: AtomicU64,
     /// Which calls have got their replies.
     replies: [AtomicBool; 2],
     late_request: AtomicBool,
     late_reply: AtomicBool,
     /// Whether the workload advanced between two locks of a handler.
-    stale_check: AtomicBool,
+    handler_stalled: AtomicBool,
     /// How many notes S1 has found on its disk after a restart, plus one.
-    restored: AtomicU64,
-    /// The note that has arrived last.
-    latest: AtomicU64,
+    restored_count: AtomicU64,
+    last_note: AtomicU64,
 }
 
 struct Peer {
@@ -42,7 +40,7 @@ struct Peer {
 impl Peer {
     fn new(setup: Setup, seen: Arc<Observations>) -> Self {
         if setup.me == 1 && setup.incarnation > 1 {
-            seen.restored.store(setup.persister.raft_state_size() as u64 + 1, Relaxed);
+            seen.restored_count.store(setup.persister.raft_state_size() as u64 + 1, Relaxed);
         }
         let leads = setup.me == 1 && std::env::var("LEADER").is_ok();
         Peer { ends: setup.ends, disk: setup.persister, seen, leak_token: Arc::default(), leads }
@@ -51,10 +49,10 @@ impl Peer {
     fn send(&self, note: usize) {
         let (end, seen) = (self.ends[1].clone(), Arc::clone(&self.seen));
         go("sender", move || {
-            let advanced = seen.advanced.load(Relaxed);
+            let in_phase_two = seen.in_phase_two.load(Relaxed);
             if end.call::<_, ()>("Notes.Put", &note).is_some() {
                 seen.replies[note].store(true, Relaxed);
-                seen.late_reply.fetch_or(advanced != seen.advanced.load(Relaxed), Relaxed);
+                seen.late_reply.fetch_or(in_phase_two != seen.in_phase_two.load(Relaxed), Relaxed);
             }
         });
     }
@@ -65,12 +63,12 @@ impl Node for Peer {
         let (disk, seen, lock) = (Arc::clone(&self.disk), Arc::clone(&self.seen), Mutex::new(()));
         vec![Service::new("Notes").method("Put", move |note: usize| {
             seen.arrivals[note].fetch_add(1, Relaxed);
-            seen.latest.store(note as u64, Relaxed);
-            seen.late_request.fetch_or(note == 0 && seen.advanced.load(Relaxed), Relaxed);
-            let advanced = || (lock.lock(), seen.advanced.load(Relaxed)).1;
-            seen.stale_check.fetch_or(advanced() != advanced(), Relaxed);
-            let saves = seen.saves.fetch_add(1, Relaxed) + 1;
-            disk.save(vec![0; saves as usize], Vec::new());
+            seen.last_note.store(note as u64, Relaxed);
+            seen.late_request.fetch_or(note == 0 && seen.in_phase_two.load(Relaxed), Relaxed);
+            let in_phase_two = || (lock.lock(), seen.in_phase_two.load(Relaxed)).1;
+            seen.handler_stalled.fetch_or(in_phase_two() != in_phase_two(), Relaxed);
+            let saves_started = seen.saves_started.fetch_add(1, Relaxed) + 1;
+            disk.save(vec![0; saves_started as usize], Vec::new());
         })]
     }
 
@@ -101,21 +99,21 @@ fn send_two_notes(ctx: &Context) {
     walk.sweep(if bug == "small budget" { 10 } else { 2000 }, |scene| {
         send(0);
         scene.run(ms(50));
-        seen.advanced.store(true, Relaxed);
+        seen.in_phase_two.store(true, Relaxed);
         scene.move_on("the first note is old", true);
         send(1);
         scene.run(ms(50));
     });
     let arrivals = seen.arrivals.each_ref().map(|count| count.load(Relaxed));
     let replies = seen.replies.each_ref().map(|reply| reply.load(Relaxed));
-    let restored = seen.restored.load(Relaxed);
+    let restored_count = seen.restored_count.load(Relaxed);
     let has_restart = cluster.status().incarnations != [1; 3];
     let living = cluster.status().living_servers().len();
     if bug == "leak after a restart" && has_restart {
         std::mem::forget(cluster.node(0).map(|node| Arc::clone(&node.leak_token)));
     }
     let is_wrong = match &*bug {
-        "stall" => seen.stale_check.load(Relaxed),
+        "stall" => seen.handler_stalled.load(Relaxed),
         "lost request" => arrivals == [1, 0] && !has_restart,
         "lost reply" => arrivals == [1, 1] && replies == [true, false] && !has_restart,
         "held request" => {
@@ -123,12 +121,12 @@ fn send_two_notes(ctx: &Context) {
         }
         "late request" => seen.late_request.load(Relaxed) && !replies[0],
         "held copy" => seen.late_request.load(Relaxed) && arrivals[0] == 2,
-        "crash before a save" => restored == 1,
-        "crash after a save" => restored == 2 && !replies[0],
-        "crash after a reply" => restored == 3 && replies[1],
-        "crash of the sender" => has_restart && restored == 0,
-        "copies" => arrivals == [2, 2] && seen.latest.load(Relaxed) == 0,
-        "copies after a restart" => arrivals == [2, 2] && restored == 3,
+        "crash before a save" => restored_count == 1,
+        "crash after a save" => restored_count == 2 && !replies[0],
+        "crash after a reply" => restored_count == 3 && replies[1],
+        "crash of the sender" => has_restart && restored_count == 0,
+        "copies" => arrivals == [2, 2] && seen.last_note.load(Relaxed) == 0,
+        "copies after a restart" => arrivals == [2, 2] && restored_count == 3,
         "cut" => arrivals == [0, 0],
         "death" => living < 3,
         "pair" => arrivals == [2, 0],
@@ -150,8 +148,7 @@ fn with_bug(bug: &str) -> ChildTest {
     ChildTest::new().env("MISTAKE", bug)
 }
 
-/// Returns the value of `LAB_EDITS` in the replay command.
-fn edits(failed: &ChildOutput) -> &str {
+fn replay_edits(failed: &ChildOutput) -> &str {
     let (_, rest) = failed.stderr.split_once("LAB_EDITS=").expect("the command has edits");
     rest.split([' ', '"', '\'']).find(|word| !word.is_empty()).unwrap()
 }
@@ -185,7 +182,7 @@ fn one_fault_of_each_kind_is_found_and_named() {
 }
 
 #[test]
-fn a_pair_is_found_recorded_and_replayed() {
+fn two_fault_bug_is_found_and_replayed() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("report");
     let child = with_bug("pair").env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
@@ -194,14 +191,14 @@ fn a_pair_is_found_recorded_and_replayed() {
     assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
 
     let replayed =
-        run!(with_bug("pair").env("LAB_REPORT", &report).env("LAB_EDITS", edits(&failed)));
+        run!(with_bug("pair").env("LAB_REPORT", &report).env("LAB_EDITS", replay_edits(&failed)));
     replayed.unwrap().assert_caught(&[&["fault 2 is injected"]]);
     let lines = Vec::from_iter(record::line::read(&report, None).into_iter().flatten());
     let [found, again] = &lines[..] else { panic!("each process has one line: {lines:?}") };
-    assert_eq!(found.edits.as_deref(), Some(edits(&failed)));
+    assert_eq!(found.edits.as_deref(), Some(replay_edits(&failed)));
     assert_eq!(found.hash, again.hash);
 
-    let fixed = run!(with_bug("").env("LAB_EDITS", edits(&failed))).unwrap();
+    let fixed = run!(with_bug("").env("LAB_EDITS", replay_edits(&failed))).unwrap();
     fixed.assert_contains(&["only the run of LAB_EDITS", "Passed"]);
     let changed = run!(with_bug("").env("LAB_EDITS", "fault:999:stalls:0")).unwrap();
     changed.assert_contains(&["no injection point for a fault of LAB_EDITS"]);
@@ -214,7 +211,8 @@ fn copies_arrive_newest_first_and_also_after_a_restart() {
         ("copies after a restart", "when each leader has restarted"),
     ] {
         let Some(failed) = run!(with_bug(bug).env("LEADER", "1")) else { return };
-        let replayed = run!(with_bug(bug).env("LEADER", "1").env("LAB_EDITS", edits(&failed)));
+        let replayed =
+            run!(with_bug(bug).env("LEADER", "1").env("LAB_EDITS", replay_edits(&failed)));
         replayed.unwrap().assert_caught(&[&["a copy of each request Notes.Put"], &[when]]);
     }
 }
@@ -264,7 +262,7 @@ fn send_one_note(ctx: &Context) {
     Walk::new(ctx).over(&cluster, Crashes::Restart).sweep(0, |scene| {
         on_behalf_of(Some(0), || cluster.node(0).unwrap().send(0));
         scene.run(ms(50));
-        seen.advanced.store(true, Relaxed);
+        seen.in_phase_two.store(true, Relaxed);
         match &*std::env::var("FORM").unwrap() {
             "reach" => scene.reach("the note is there", ms(20), has_arrived),
             "wait" => _ = scene.wait_until("the note is there", ms(20), has_arrived),
@@ -286,12 +284,12 @@ fn run_one_note(child: ChildTest, form: &str, arrivals: &str) -> Option<ChildOut
 
 #[test]
 fn an_unreached_state_warns_or_optionally_fails() {
-    const MISSED: &str = "even without faults, the test never observed that the note is there";
+    const WARNING: &str = "even without faults, the test never observed that the note is there";
     for form in ["reach", "wait"] {
         let Some(warned) = run_one_note(ChildTest::new(), form, "2") else { return };
-        warned.assert_contains(&[&format!("warning: {MISSED}"), "Passed"]);
+        warned.assert_contains(&[&format!("warning: {WARNING}"), "Passed"]);
         let strict = || ChildTest::new().env("LAB_SWEEP", "scene");
-        run_one_note(strict(), form, "2").unwrap().assert_caught(&[&[MISSED]]);
+        run_one_note(strict(), form, "2").unwrap().assert_caught(&[&[WARNING]]);
         assert!(run_one_note(strict(), form, "1").unwrap().passed());
     }
 }
@@ -331,7 +329,7 @@ fn a_reader_sees_late_copies_before_the_next_write() {
             let seen = Arc::clone(&seen);
             vec![ctx.spawn("reader", move || {
                 labrt::thread::sleep(ms(500));
-                assert_eq!(seen.latest.load(Relaxed), 1, "the old note is back");
+                assert_eq!(seen.last_note.load(Relaxed), 1, "the old note is back");
             })]
         };
         Walk::new(ctx).over(&cluster, Crashes::Never).sweep_with_readers(0, read, |scene| {

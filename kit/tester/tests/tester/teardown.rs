@@ -11,7 +11,7 @@ use tester::{
     CheckResult, ChildTest, Cluster, Context, Net, Node, Setup, TestNetwork, Watch, test, watch,
 };
 
-/// A server with one thread, which holds it until its work is done.
+/// A server whose only thread keeps it alive until its work is done.
 struct Worker(Arc<()>);
 
 impl Worker {

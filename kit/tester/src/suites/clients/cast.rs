@@ -1,4 +1,4 @@
-//! Workload clients for [systematic fault injection](crate::faults::sweep).
+//! Manages the clients of a workload for [systematic fault injection](crate::faults::sweep).
 
 use std::sync::Arc;
 
@@ -29,7 +29,7 @@ const READER_ID: usize = 9;
 #[doc(alias = "workload clients")]
 pub struct Cast<C, R: Calls> {
     idle: Vec<Arc<Client<C, R>>>,
-    working: Vec<Arc<Client<C, R>>>,
+    started: Vec<Arc<Client<C, R>>>,
     jobs: Vec<Helper<()>>,
 }
 
@@ -47,7 +47,7 @@ where
             client.disconnect(harness.all());
             Arc::new(client)
         };
-        Cast { idle: (0..clients).map(client).collect(), working: Vec::new(), jobs: Vec::new() }
+        Cast { idle: (0..clients).map(client).collect(), started: Vec::new(), jobs: Vec::new() }
     }
 
     /// Starts the job of a client that reaches these servers of the harness.
@@ -61,7 +61,7 @@ where
         let worker = Arc::clone(&client);
         let name = format!("client {}", self.idle.len());
         self.jobs.push(client.context().spawn(name, move || job(&worker)));
-        self.working.push(client);
+        self.started.push(client);
     }
 
     /// [Starts](Self::start) a job, and waits up to two seconds until it is done.
@@ -88,10 +88,10 @@ where
     /// If a client still waits for a reply after a minute, or if no job has started.
     #[track_caller]
     pub fn finish<N: Node>(self, harness: &Harness<N, C, R>) {
-        self.working.iter().for_each(|client| client.connect(harness.all()));
+        self.started.iter().for_each(|client| client.connect(harness.all()));
         let are_done = || self.jobs.iter().all(Helper::is_finished).then_some(());
         wait_for("the reply to a client, after the last fault", CALL_TIMEOUT, are_done);
-        [BUSY, NEW].into_iter().for_each(|key| self.working[0].read(key));
+        [BUSY, NEW].into_iter().for_each(|key| self.started[0].read(key));
     }
 }
 

@@ -55,7 +55,6 @@ impl<C, R: Calls> Client<C, R> {
         self.context.add_op();
     }
 
-    /// The test that the client belongs to.
     pub(crate) fn context(&self) -> &Context {
         &self.context
     }

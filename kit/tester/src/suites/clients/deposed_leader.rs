@@ -15,10 +15,10 @@ use crate::for_suites::Shared;
 use crate::{Amount, Cluster, Helper, Node, ms, wait_for};
 
 /// Identifies the requests of the rival, which is the client of the new leader.
-const RIVAL_MARKER: &str = "a rival's write";
+const RIVAL_REQUEST_TAG: &str = "a rival's write";
 
 /// The old leader has two pending calls to overwrite, and perhaps its own commands.
-const RIVAL_WRITES: usize = 4;
+const RIVAL_WRITE_COUNT: usize = 4;
 
 /// How often each method is tested, because a caller's needless retry can hide a wrong reply. After
 /// that, and in real time, it is tested once per job.
@@ -33,17 +33,14 @@ const MAX_WAIT: Duration = ms(2000);
 /// How long servers without faults may take to elect a leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Makes a call that a group executes, and whose request contains a text.
+/// Sends the given group a request that contains the given string.
 type RivalCall = Arc<dyn Fn(usize, &str) + Send + Sync>;
 
-/// Decides which requests to drop.
 #[derive(Default)]
 struct DropFilter {
-    /// The servers of each group.
     groups: Vec<Parties>,
     /// The methods that need no more trials. `None` lets all requests pass.
-    tried: Option<Vec<String>>,
-    /// The method under test.
+    tested_methods: Option<Vec<String>>,
     target_method: Option<String>,
     /// The group of its latest request. A client may first ask a group that has lost the shard.
     target_group: usize,
@@ -54,20 +51,20 @@ struct DropFilter {
 
 impl DropFilter {
     fn should_drop(&mut self, request: &Request<'_>) -> bool {
-        let Some(tried) = &self.tried else { return false };
+        let Some(tested) = &self.tested_methods else { return false };
         let is_called = |group: &Parties| group.has(request.to) && !group.has(request.from);
         let Some(group) = self.groups.iter().position(is_called) else { return false };
         let is_for_old = request.to == self.old_leader;
-        let mut parts = request.bytes.windows(RIVAL_MARKER.len());
-        if request.from.is_none() && parts.any(|part| part == RIVAL_MARKER.as_bytes()) {
+        let mut parts = request.bytes.windows(RIVAL_REQUEST_TAG.len());
+        if request.from.is_none() && parts.any(|part| part == RIVAL_REQUEST_TAG.as_bytes()) {
             return is_for_old;
         }
-        if self.target_method.is_none() && !tried.iter().any(|method| method == request.method) {
+        if self.target_method.is_none() && !tested.iter().any(|method| method == request.method) {
             self.target_method = Some(request.method.to_owned());
         }
         if self.target_method.as_deref() == Some(request.method) {
             self.target_group = group;
-            // If the new leader executed the request, it would make a wrong reply right.
+            // If the new leader executed the request, that would mask a wrong reply.
             return !(is_for_old && std::mem::take(&mut self.admit_next));
         }
         is_for_old
@@ -82,10 +79,8 @@ pub struct WaitingCalls<'a, N: Node> {
     rival_read: Option<RivalCall>,
     faults: Faults,
     filter: Arc<Shared<DropFilter>>,
-    /// How often a job has run so far.
-    runs: usize,
-    /// The method of each trial so far.
-    trials: Vec<String>,
+    job_run_count: usize,
+    trial_methods: Vec<String>,
 }
 
 impl<'a, N: Node> WaitingCalls<'a, N> {
@@ -109,14 +104,22 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         let shared = Arc::clone(&filter);
         faults.lose_requests(move |request| shared.with(|filter| filter.should_drop(request)));
         let rival = Arc::new(rival);
-        WaitingCalls { groups, rival, rival_read: None, faults, filter, runs: 0, trials: vec![] }
+        WaitingCalls {
+            groups,
+            rival,
+            rival_read: None,
+            faults,
+            filter,
+            job_run_count: 0,
+            trial_methods: vec![],
+        }
     }
 
     /// Tries the methods of a read, and of each write. A write gets a new key and its value.
     #[track_caller]
     pub fn check_writes<S: Store>(&mut self, client: S, writes: &[fn(&S, &str, &str)]) {
         let client = Arc::new(client);
-        // `create` needs a new key, and `check_errors` comes here a second time.
+        // `create` needs a new key, and `check_errors` calls this function again.
         let old = if self.rival_read.is_some() { "older" } else { "old" };
         client.create(old, "a");
         self.check("a read", |_| {
@@ -159,14 +162,14 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         J: FnOnce() + Send + 'static,
     {
         let context = self.groups[0].context();
-        let mut tried = Vec::new();
+        let mut tested_methods = Vec::new();
         while !context.ends_early() {
             context.set_limit(context.elapsed() + 2 * CALL_TIMEOUT);
-            self.runs += 1;
-            let work = prepare(self.runs);
+            self.job_run_count += 1;
+            let work = prepare(self.job_run_count);
             // A late call from the preparation must not count as a trial.
             sleep(SETTLE_TIME);
-            self.filter.with(|filter| filter.tried = Some(tried.clone()));
+            self.filter.with(|filter| filter.tested_methods = Some(tested_methods.clone()));
             let client = context.spawn("client", work);
             let is_caught = || self.filter.with(|filter| filter.target_method.is_some());
             wait_for(job, CALL_TIMEOUT, || (is_caught() || client.is_finished()).then_some(()));
@@ -176,24 +179,24 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
                 return client.join();
             };
             let text = format!("{method} waits at a deposed leader");
-            let rival = context.step("scene", text, || self.depose(&method));
+            let rival = context.step("scene", text, || self.depose_leader(&method));
             self.reset_filter();
             let what = format!("{job}, after a call of {method} had waited at a deposed leader");
             let are_done = || client.is_finished() && rival.is_finished();
             wait_for(&what, CALL_TIMEOUT, || are_done().then_some(()));
             client.join();
             rival.join();
-            self.trials.push(method.clone());
-            let trials = self.trials.iter().filter(|&other| *other == method).count();
+            self.trial_methods.push(method.clone());
+            let trials = self.trial_methods.iter().filter(|&other| *other == method).count();
             if trials >= TRIALS_PER_METHOD || labrt::clock() == labrt::Clock::Real {
-                tried.push(method);
+                tested_methods.push(method);
             }
         }
     }
 
     /// Deposes the target group's leader and reconnects it during a call. Returns the rival.
     #[track_caller]
-    fn depose(&self, method: &str) -> Helper<()> {
+    fn depose_leader(&self, method: &str) -> Helper<()> {
         // The caller and the group may first have to learn the next configuration.
         sleep(SETTLE_TIME);
         let g = self.filter.with(|filter| filter.target_group);
@@ -207,13 +210,13 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         let has_early_call = self.admit_request();
         wait_for("a leader of the majority", LEADER_TIMEOUT, || group.leader());
         let write = Arc::clone(&self.rival);
-        let run = self.runs;
+        let run = self.job_run_count;
         let read = self.rival_read.clone();
         let rival = context.spawn("rival", move || {
             // Writes always follow, because some designs keep reads out of the log.
             for call in read.into_iter().chain([write]) {
-                for number in 0..RIVAL_WRITES {
-                    call(g, &format!("{RIVAL_MARKER} {run}.{number}"));
+                for number in 0..RIVAL_WRITE_COUNT {
+                    call(g, &format!("{RIVAL_REQUEST_TAG} {run}.{number}"));
                 }
             }
         });
@@ -231,12 +234,12 @@ impl<'a, N: Node> WaitingCalls<'a, N> {
         // The old leader hears of the new term only from the message that replaces its entries.
         self.faults.inject(Kind::Deaf.of(parties(group)).against(id), SETTLE_TIME);
         group.connect(old);
-        // Needless retries of the call are still lost, so many of them end in this time.
+        // Redundant retries are still dropped, so many of them give up during this sleep.
         sleep(MAX_WAIT);
         rival
     }
 
-    /// Lets one request reach the deposed leader. Returns whether one has come.
+    /// Lets one request reach the deposed leader. Returns whether one arrived.
     fn admit_request(&self) -> bool {
         self.filter.with(|filter| filter.admit_next = true);
         poll_until(MAX_WAIT, || self.filter.with(|filter| !filter.admit_next));

@@ -31,23 +31,22 @@ impl Span {
     }
 }
 
-/// Lanes under construction.
 #[derive(Default)]
 struct Lanes {
     /// The open span of each lane, with the time when it started.
-    open: BTreeMap<String, (i64, Span)>,
-    done: Vec<Annotation>,
+    open_spans: BTreeMap<String, (i64, Span)>,
+    closed_spans: Vec<Annotation>,
 }
 
 impl Lanes {
     fn open(&mut self, lane: &str, at: i64, span: Span) {
         self.close(lane, at);
-        self.open.insert(lane.to_owned(), (at, span));
+        self.open_spans.insert(lane.to_owned(), (at, span));
     }
 
     fn close(&mut self, lane: &str, at: i64) {
-        if let Some((start, span)) = self.open.remove(lane) {
-            self.done.push(span.annotation(lane, start, at));
+        if let Some((start, span)) = self.open_spans.remove(lane) {
+            self.closed_spans.push(span.annotation(lane, start, at));
         }
     }
 
@@ -62,7 +61,7 @@ impl Lanes {
                 self.close(PARTITION_LANE, at);
             }
             // A crash also disconnects the server. In this case show only the crash.
-            IncidentKind::Disconnect(server) if self.open.contains_key(&lane(server)) => {}
+            IncidentKind::Disconnect(server) if self.open_spans.contains_key(&lane(server)) => {}
             IncidentKind::Disconnect(server) => self.open(&lane(server), at, Span::CutOff),
             IncidentKind::Partition(groups) => {
                 let groups: Vec<_> = groups.iter().map(|group| format!("{group:?}")).collect();
@@ -83,10 +82,10 @@ impl Lanes {
 pub(super) fn annotations(incidents: &[Incident], end: i64) -> Vec<Annotation> {
     let mut lanes = Lanes::default();
     incidents.iter().for_each(|incident| lanes.add(incident));
-    for lane in lanes.open.keys().cloned().collect::<Vec<_>>() {
+    for lane in lanes.open_spans.keys().cloned().collect::<Vec<_>>() {
         lanes.close(&lane, end);
     }
-    lanes.done
+    lanes.closed_spans
 }
 
 #[cfg(test)]

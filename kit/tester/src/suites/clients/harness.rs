@@ -14,8 +14,8 @@ use crate::{ClerkEnds, Cluster, Context, Helper, Node};
 /// A cluster of servers, with a factory for its clerks.
 pub struct Harness<N: Node, C, R: Calls> {
     cluster: Cluster<N>,
-    clerks: Arc<ClerkFactory<C, R>>,
-    /// How many times longer than `max_raft_state` a log may be.
+    factory: Arc<ClerkFactory<C, R>>,
+    /// The maximum log size, as a multiple of `max_raft_state`.
     log_factor: usize,
 }
 
@@ -27,11 +27,10 @@ struct ClerkFactory<C, R: Calls> {
     make: Box<dyn Fn(Vec<ClientEnd>) -> C + Send + Sync>,
     history: Arc<History<R>>,
     /// Whether a clerk gets its ends in random order, so that it cannot identify the servers.
-    shuffles: bool,
+    shuffles_ends: bool,
 }
 
 impl<C, R: Calls> ClerkFactory<C, R> {
-    /// Makes a clerk that can reach the servers `to`.
     fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
         self.make_wrapped_clerk(to, ClientEnd::clone)
     }
@@ -44,7 +43,7 @@ impl<C, R: Calls> ClerkFactory<C, R> {
     ) -> Client<C, R> {
         let ends = ClerkEnds::new(&self.network, &self.servers);
         let mut given: Vec<ClientEnd> = ends.ends().iter().map(wrap).collect();
-        if self.shuffles {
+        if self.shuffles_ends {
             labrt::rng().shuffle(&mut given);
         }
         // The constructor may make calls, which a minority of the servers cannot answer.
@@ -62,20 +61,20 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         cluster: Cluster<N>,
         make: impl Fn(Vec<ClientEnd>) -> C + Send + Sync + 'static,
     ) -> Self {
-        let clerks = Arc::new(ClerkFactory {
+        let factory = Arc::new(ClerkFactory {
             context: cluster.context().clone(),
             network: cluster.network().clone(),
             servers: cluster.names().to_vec(),
             make: Box::new(make),
             history: History::new(),
-            shuffles: true,
+            shuffles_ends: true,
         });
-        Harness { cluster, clerks, log_factor: 8 }
+        Harness { cluster, factory, log_factor: 8 }
     }
 
     /// Gives all clerks their ends in the order of the servers.
     pub(crate) fn without_shuffling(mut self) -> Self {
-        Arc::get_mut(&mut self.clerks).expect("no client has started").shuffles = false;
+        Arc::get_mut(&mut self.factory).expect("no client has started").shuffles_ends = false;
         self
     }
 
@@ -91,14 +90,14 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
 
     /// Makes a clerk that can reach the servers `to`. Its constructor can reach all servers.
     pub fn make_clerk(&self, to: impl IntoIterator<Item = usize>) -> Client<C, R> {
-        self.clerks.make_clerk(to)
+        self.factory.make_clerk(to)
     }
 
     /// Makes a clerk that has ends only to these servers, in this order, as in the tests of 2013
     /// to 2015.
     #[doc(hidden)]
     pub fn make_clerk_for(&self, servers: impl IntoIterator<Item = usize>) -> Client<C, R> {
-        let ClerkFactory { context, make, history, .. } = &*self.clerks;
+        let ClerkFactory { context, make, history, .. } = &*self.factory;
         let ends = self.cluster.clerk_ends();
         ends.connect(self.all());
         let all = ends.ends();
@@ -112,7 +111,7 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
             if R::KNOWS_REPEATS { LateRequests::default() } else { LateRequests::in_order() };
         late.set(250);
         late.delay_replies(25);
-        self.clerks.make_wrapped_clerk(self.all(), |end| late.wrap(end))
+        self.factory.make_wrapped_clerk(self.all(), |end| late.wrap(end))
     }
 
     /// Starts `n` threads, each with a clerk that can reach all servers. A
@@ -125,9 +124,9 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
     ) -> Vec<Helper<T>> {
         let work = Arc::new(work);
         let spawn = |i: usize| {
-            let (clerks, work) = (Arc::clone(&self.clerks), Arc::clone(&work));
+            let (factory, work) = (Arc::clone(&self.factory), Arc::clone(&work));
             self.cluster.context().spawn(format!("client {i}"), move || {
-                let mut client = clerks.make_clerk(0..clerks.servers.len());
+                let mut client = factory.make_clerk(0..factory.servers.len());
                 let done = work(i, &mut client);
                 client.delete();
                 done

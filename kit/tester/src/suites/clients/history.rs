@@ -11,7 +11,7 @@ use crate::{Context, RunOptions};
 
 /// Defines how the calls to one kind of service are recorded and checked.
 ///
-/// A value of the type holds what the operations of one history share.
+/// An instance holds the data that a history's operations share, such as interned keys.
 pub trait Calls: Default + Send + 'static {
     /// The input of an operation.
     type Input: Send;
@@ -52,41 +52,38 @@ pub(crate) struct History<R: Calls>(Shared<HistoryState<R>>, AtomicU64);
 struct HistoryState<R: Calls> {
     operations: Vec<Operation<R::Input, R::Output>>,
     calls: R,
-    /// Whether [`History::mark_checked`] was called.
-    is_checked: bool,
+    is_check_registered: bool,
 }
 
 // Implemented by hand, because `derive` would require `R::Input: Default`.
 impl<R: Calls> Default for HistoryState<R> {
     fn default() -> Self {
-        HistoryState { operations: Vec::new(), calls: R::default(), is_checked: false }
+        HistoryState { operations: Vec::new(), calls: R::default(), is_check_registered: false }
     }
 }
 
 /// A client's call that has not returned yet.
 pub struct RecordedCall<'a, R: Calls> {
     /// The history and the client's number in it, if the call is recorded.
-    target: Option<(&'a History<R>, usize)>,
+    recording: Option<(&'a History<R>, usize)>,
     context: &'a Context,
-    /// The start time of the call in the history.
-    start: i64,
+    start_time: i64,
 }
 
 impl<'a, R: Calls> RecordedCall<'a, R> {
-    /// Begins a call now.
-    pub(super) fn begin(context: &'a Context, target: Option<(&'a History<R>, usize)>) -> Self {
-        if let Some((History(_, in_progress), client)) = target {
+    pub(super) fn begin(context: &'a Context, recording: Option<(&'a History<R>, usize)>) -> Self {
+        if let Some((History(_, in_progress), client)) = recording {
             RunOptions::edits().admit(client, in_progress);
             in_progress.fetch_add(1, Relaxed);
         }
-        RecordedCall { target, context, start: context.call_begins() }
+        RecordedCall { recording, context, start_time: context.call_begins() }
     }
 
     /// Records a call that returns now. `describe` returns its input and output.
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
-        self.context.call_returns(self.start);
-        let Some((history, client)) = self.target else { return };
-        let (call, ret) = (self.start, self.context.history_time());
+        self.context.call_returns(self.start_time);
+        let Some((history, client)) = self.recording else { return };
+        let (call, ret) = (self.start_time, self.context.history_time());
         history.1.fetch_sub(1, Relaxed);
         history.0.with(|record| {
             let (input, output) = describe(&mut record.calls);
@@ -101,8 +98,8 @@ impl<R: Calls> History<R> {
     }
 
     /// Returns `true` only on the first call, so that the history's check is registered once.
-    pub(super) fn mark_checked(&self) -> bool {
-        !self.0.with(|record| std::mem::replace(&mut record.is_checked, true))
+    pub(super) fn register_check_once(&self) -> bool {
+        !self.0.with(|record| std::mem::replace(&mut record.is_check_registered, true))
     }
 
     /// Calls `read` with the history locked. It may be slow, so use this only after the run.

@@ -30,13 +30,13 @@ impl CheckedPage {
         history: &'a [Operation<I, O>],
     ) -> Vec<&'a Operation<I, O>> {
         let first = first_violations(self.operations.clone());
-        first.iter().filter_map(|op| as_violation(op, history)).collect()
+        first.iter().filter_map(|op| find_if_violating(op, history)).collect()
     }
 
     /// Sets the keys of the operations that cannot be linearized.
     pub(super) fn add_keys<R: Calls>(&mut self, history: &[Operation<R::Input, R::Output>]) {
         for op in &mut self.operations {
-            op.key = as_violation(op, history).and_then(|one| R::key_of(&one.input));
+            op.key = find_if_violating(op, history).and_then(|one| R::key_of(&one.input));
         }
     }
 
@@ -54,8 +54,7 @@ impl CheckedPage {
     }
 }
 
-/// Finds a timeline operation in the history, if it cannot be linearized.
-fn as_violation<'a, I, O>(
+fn find_if_violating<'a, I, O>(
     op: &TimelineOp,
     history: &'a [Operation<I, O>],
 ) -> Option<&'a Operation<I, O>> {
@@ -113,7 +112,7 @@ impl Frame {
         CheckedPage {
             html,
             reason: explain(model, history, report),
-            operations: timeline_ops::operations(model, history, report),
+            operations: timeline_ops::from_history(model, history, report),
         }
     }
 }

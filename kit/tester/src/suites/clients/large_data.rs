@@ -8,13 +8,13 @@ use labrt::time::Duration;
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
-use super::value_format::{Brief, first_difference};
+use super::value_format::{Elided, first_difference};
 use crate::fail;
 use crate::faults::{Crashes, one_of};
 use crate::{Amount, Node, randstring};
 
 /// Strings that break code which joins, splits, trims or truncates them, or treats "" as missing.
-pub(super) const ODD_STRINGS: [&str; 14] = [
+pub(super) const EDGE_CASE_STRINGS: [&str; 14] = [
     "",
     " ",
     "a",
@@ -33,16 +33,16 @@ pub(super) const ODD_STRINGS: [&str; 14] = [
 
 const SMALL_KEY_COUNT: usize = 2100;
 
-/// The sizes of the large values. They do not fit into 16 and into 20 bits.
+/// These sizes overflow 16-bit and 20-bit length fields.
 const LARGE_VALUE_SIZES: [usize; 2] = [70_000, 1_100_000];
 
 const CLIENT_COUNT: usize = 20;
 
-/// The time limit. A service may execute one operation after the other, each in 30 ms.
+/// Allows a service to execute the operations sequentially, at 30 ms each.
 const TIME_LIMIT: Duration = Duration::from_secs(280);
 
-/// What a test with a [`Bulk`] [asks for](crate::Context::asks_more).
-const EXTRA_REQUIREMENT: &str = "keys and values are any strings, of any size and in any number";
+/// What a test with a [`Bulk`] [requires](crate::Context::asks_more) beyond the course.
+const ANY_DATA_REQUIREMENT: &str = "keys and values are any strings, of any size and in any number";
 
 /// The calls with which a test stores data in any kind of service.
 pub trait Store: Send + Sync + 'static {
@@ -73,13 +73,13 @@ impl Bulk {
         Client<C, R>: Store,
     {
         let context = harness.cluster().context();
-        context.asks_more(EXTRA_REQUIREMENT);
+        context.asks_more(ANY_DATA_REQUIREMENT);
         context.set_limit(TIME_LIMIT);
         let keys = (0..).map(|i| format!("b{i}")).filter(|key| is_wanted(key));
         let keys = keys.take(Amount::Operations.up_to(SMALL_KEY_COUNT));
         let mut pairs = Vec::from_iter(keys.map(|key| (key, randstring(3))));
-        for text in ODD_STRINGS {
-            pairs.push((text.to_owned(), randstring(3) + one_of(&ODD_STRINGS)));
+        for text in EDGE_CASE_STRINGS {
+            pairs.push((text.to_owned(), randstring(3) + one_of(&EDGE_CASE_STRINGS)));
             pairs.push((format!("v{text}"), text.to_owned()));
         }
         pairs.push(("é".repeat(200), "é".repeat(200)));
@@ -89,8 +89,8 @@ impl Bulk {
         let bulk = Bulk(Arc::new(pairs));
         // One client goes first. If clerks cannot reach the service, the retries of all of them
         // would keep the simulator busy until the time limit.
-        bulk.distribute(harness, 0..1, Store::create);
-        bulk.distribute(harness, 1..bulk.0.len(), Store::create);
+        bulk.for_each_pair(harness, 0..1, Store::create);
+        bulk.for_each_pair(harness, 1..bulk.0.len(), Store::create);
         context.cover("a service holds thousands of keys and a megabyte", true);
         bulk
     }
@@ -101,26 +101,28 @@ impl Bulk {
     where
         Client<C, R>: Store,
     {
-        self.distribute(harness, 0..self.0.len(), |client, key, value| match client.fetch(key) {
-            Some(found) if found == value => {}
-            Some(found) => fail!(
-                WrongResult { key, expected: value, found },
-                "get({}): {}",
-                Brief(key),
-                first_difference(value, &found)
-            ),
-            None => fail!(
-                WrongResult { key, expected: value },
-                "get({}): the key is missing; expected {}",
-                Brief(key),
-                Brief(value)
-            ),
+        self.for_each_pair(harness, 0..self.0.len(), |client, key, value| {
+            match client.fetch(key) {
+                Some(found) if found == value => {}
+                Some(found) => fail!(
+                    WrongResult { key, expected: value, found },
+                    "get({}): {}",
+                    Elided(key),
+                    first_difference(value, &found)
+                ),
+                None => fail!(
+                    WrongResult { key, expected: value },
+                    "get({}): the key is missing; expected {}",
+                    Elided(key),
+                    Elided(value)
+                ),
+            }
         });
     }
 
     /// Distributes the pairs in `range` over concurrent clients, which call `work` for each.
     #[track_caller]
-    fn distribute<N: Node, C: Send + Sync + 'static, R: Calls>(
+    fn for_each_pair<N: Node, C: Send + Sync + 'static, R: Calls>(
         &self,
         harness: &Harness<N, C, R>,
         range: Range<usize>,

@@ -1,4 +1,4 @@
-//! Checks after a run that its history is linearizable, and writes the HTML visualization.
+//! Checks after a run that the clients' operations are linearizable, and visualizes them in HTML.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -20,7 +20,7 @@ const FAILURE_MESSAGE: &str = "history is not linearizable";
 /// Registers a check that runs after the run, unless the run has failed. Further calls for the same
 /// history do nothing. After any failure, the bundle contains the history and its page.
 pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>>) {
-    if !history.mark_checked() {
+    if !history.register_check_once() {
         return;
     }
     let checker = Arc::new(HistoryChecker {
@@ -35,7 +35,7 @@ pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>
         checked.with(|checked| *checked = Operation::file(&operations));
         html
     });
-    // Attachments are written in order, so the check for the page has given the verdicts.
+    // Attachments are written in order, so rendering the page has already filled in `operations`.
     context.attach(OPERATIONS, move || operations.get());
     if R::log(&[]).is_some() {
         let history = Arc::clone(history);
@@ -46,10 +46,8 @@ pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>
     context.post_run_check_with(move || checker.check(&test));
 }
 
-/// Checks a history after its run.
 struct HistoryChecker<R: Calls> {
     history: Arc<History<R>>,
-    /// The clock of the run.
     clock: Clock,
     frame: Frame,
 }
@@ -118,7 +116,7 @@ pub(super) fn first_violations(mut operations: Vec<Operation>) -> Vec<Operation>
 
 /// Writes a page to a temporary file, and returns the line that names the file.
 fn save_page(page: &[u8]) -> String {
-    let Ok((path, mut file)) = temporary_file() else {
+    let Ok((path, mut file)) = create_page_file() else {
         return "info: failed to create temp file for visualization".to_owned();
     };
     match file.write_all(page) {
@@ -130,8 +128,7 @@ fn save_page(page: &[u8]) -> String {
     }
 }
 
-/// Creates a file with a new name for a page.
-fn temporary_file() -> io::Result<(PathBuf, File)> {
+fn create_page_file() -> io::Result<(PathBuf, File)> {
     let (folder, process) = (std::env::temp_dir(), std::process::id());
     let mut number = 1;
     loop {

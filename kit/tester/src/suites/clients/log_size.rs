@@ -15,15 +15,15 @@ use super::steady_load::SteadyLoad;
 use crate::faults::{Kind, Parties};
 use crate::{Amount, Cluster, Helper, Node, ensure, ms, randstring};
 
-/// How many times longer than `max_raft_state` a log may be, as in the course.
-const LOG_FACTOR: usize = 8;
+/// The maximum log size as a multiple of `max_raft_state`, as in the course.
+const MAX_LOG_FACTOR: usize = 8;
 
 /// How long a server may take to notice that its log is too long.
 pub(super) const TRIM_TIMEOUT: Duration = Duration::from_secs(2);
 
-const CLIENTS: usize = 10;
+const CLIENT_COUNT: usize = 10;
 
-const CALL_COUNT: usize = 30;
+const CALLS_PER_CLIENT: usize = 30;
 
 const STRING_LEN: usize = 20;
 
@@ -40,7 +40,8 @@ pub struct ShortLogs<'a, N: Node, S> {
 impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     /// Prepares the checks of a group. `client` makes a client of the service.
     pub fn new(group: &'a Cluster<N>, max_raft_state: usize, client: impl Fn() -> S) -> Self {
-        let clients = (0..Amount::Clients.up_to(CLIENTS)).map(|_| Arc::new(client())).collect();
+        let clients =
+            (0..Amount::Clients.up_to(CLIENT_COUNT)).map(|_| Arc::new(client())).collect();
         ShortLogs { group, max_raft_state, clients }
     }
 
@@ -55,17 +56,18 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
         Amount::Servers.need(3);
         let group = self.group;
         let faults = group.context().faults().expect("the test has called Faults::new");
-        write(&*self.clients[0]);
+        write_new_key(&*self.clients[0]);
         let down = labrt::rng().below(group.n() as u64) as usize;
         group.crash(down);
 
-        let writes = self.clients.clone().into_iter().map(|client| move || write(&*client));
-        let load = SteadyLoad::start(group.context(), Amount::Operations.up_to(CALL_COUNT), writes);
+        let writes = self.clients.clone().into_iter().map(|client| move || write_new_key(&*client));
+        let load =
+            SteadyLoad::start(group.context(), Amount::Operations.up_to(CALLS_PER_CLIENT), writes);
         (0..group.n()).filter(|&i| i != down).for_each(|i| self.check_under_load(i));
         load.stop();
-        self.check("after writes, while a server is down");
-        self.spawn_callers(read).into_iter().for_each(Helper::join);
-        self.check("after reads, while a server is down");
+        self.wait_for_trim("after writes, while a server is down");
+        self.spawn_callers(read_random_key).into_iter().for_each(Helper::join);
+        self.wait_for_trim("after reads, while a server is down");
 
         let servers = parties(group);
         faults.set([Kind::LostReplies.of(servers).against(Parties::CLIENTS).up_to(ms(10))]);
@@ -81,17 +83,17 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     /// If a log stays too long.
     #[track_caller]
     pub fn check_while_clients_retry(&self, when: &str, repair: impl FnOnce()) {
-        let is_over = Arc::new(AtomicBool::new(false));
-        let has_ended = Arc::clone(&is_over);
-        // The fault may concern only some keys, so a client writes until it meets one of them.
+        let should_stop = Arc::new(AtomicBool::new(false));
+        let has_ended = Arc::clone(&should_stop);
+        // The fault may affect only some keys, so each client keeps writing until it hits one.
         let clients = self.spawn_callers(move |client| {
             if !has_ended.load(Relaxed) {
-                write(client);
+                write_new_key(client);
             }
         });
         sleep(RETRY_DURATION);
-        self.check(when);
-        is_over.store(true, Relaxed);
+        self.wait_for_trim(when);
+        should_stop.store(true, Relaxed);
         repair();
         clients.into_iter().for_each(Helper::join);
     }
@@ -102,7 +104,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
         let start = |(number, client): (usize, &Arc<S>)| {
             let (client, call) = (Arc::clone(client), call.clone());
             let calls =
-                move || (0..Amount::Operations.up_to(CALL_COUNT)).for_each(|_| call(&client));
+                move || (0..Amount::Operations.up_to(CALLS_PER_CLIENT)).for_each(|_| call(&client));
             self.group.context().spawn(format!("client {number}"), calls)
         };
         self.clients.iter().enumerate().map(start).collect()
@@ -112,7 +114,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     /// short.
     #[track_caller]
     fn check_under_load(&self, i: usize) {
-        let limit = LOG_FACTOR * self.max_raft_state;
+        let limit = MAX_LOG_FACTOR * self.max_raft_state;
         let deadline = Instant::now() + TRIM_TIMEOUT;
         let mut previous = 0;
         loop {
@@ -124,7 +126,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
             ensure!(
                 Instant::now() < deadline,
                 TooCostly { servers: [id], expected: limit, found: size },
-                "the log of S{id} was not trimmed ({size} > {LOG_FACTOR}*{}) under steady load",
+                "the log of S{id} was not trimmed ({size} > {MAX_LOG_FACTOR}*{}) under steady load",
                 self.max_raft_state
             );
             previous = size;
@@ -133,8 +135,8 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     }
 
     #[track_caller]
-    fn check(&self, when: &str) {
-        let limit = LOG_FACTOR * self.max_raft_state;
+    fn wait_for_trim(&self, when: &str) {
+        let limit = MAX_LOG_FACTOR * self.max_raft_state;
         let deadline = Instant::now() + TRIM_TIMEOUT;
         loop {
             let size = self.group.log_size();
@@ -144,7 +146,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
             ensure!(
                 Instant::now() < deadline,
                 TooCostly { expected: limit, found: size },
-                "logs were not trimmed ({size} > {LOG_FACTOR}*{}) {when}",
+                "logs were not trimmed ({size} > {MAX_LOG_FACTOR}*{}) {when}",
                 self.max_raft_state
             );
             sleep(ms(10));
@@ -152,10 +154,10 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     }
 }
 
-fn write(client: &impl Store) {
+fn write_new_key(client: &impl Store) {
     client.create(&randstring(STRING_LEN), &randstring(STRING_LEN));
 }
 
-fn read(client: &impl Store) {
+fn read_random_key(client: &impl Store) {
     client.fetch(&randstring(STRING_LEN));
 }

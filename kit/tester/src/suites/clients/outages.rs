@@ -1,19 +1,19 @@
 //! Checks that neither clerks nor servers give up on calls during a long outage.
 
 use super::large_data::Store;
-use super::snapshot_restore::{check_value, faults, parties};
+use super::snapshot_restore::{check_value, fault_injector, parties};
 use crate::faults::{CALL_TIMEOUT, Fault, Kind, Parties};
 use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
 
-/// A call that gives a new key its value.
-pub(crate) type Write<S> = fn(&S, &str, &str);
+/// Writes a value to a new key.
+pub(crate) type WriteFn<S> = fn(&S, &str, &str);
 
-/// Like [`check_client_outages`], and then the servers have no majority.
+/// Runs [`check_client_outages`], followed by an outage in which no majority is connected.
 #[track_caller]
 pub fn check_outages<N: Node, S: Store>(
     group: &Cluster<N>,
     client: impl Fn() -> S,
-    writes: &[Write<S>],
+    writes: &[WriteFn<S>],
 ) {
     check_client_outages(group, &client, writes);
     let no_majority = Kind::Outage.of(parties(group)).against(parties(group));
@@ -25,7 +25,7 @@ pub fn check_outages<N: Node, S: Store>(
 pub fn check_client_outages<N: Node, S: Store>(
     group: &Cluster<N>,
     client: impl Fn() -> S,
-    writes: &[Write<S>],
+    writes: &[WriteFn<S>],
 ) {
     let no_requests = Kind::Outage.of(parties(group)).against(Parties::CLIENTS);
     check_outage(group, &client, writes, &["1"], &[no_requests], || ());
@@ -39,7 +39,7 @@ pub fn check_client_outages<N: Node, S: Store>(
 pub(crate) fn check_outage<N: Node, S: Store>(
     group: &Cluster<N>,
     client: impl Fn() -> S,
-    writes: &[Write<S>],
+    writes: &[WriteFn<S>],
     keys: &[&'static str],
     outages: &[Fault],
     change: impl FnOnce(),
@@ -63,11 +63,11 @@ pub(crate) fn check_outage<N: Node, S: Store>(
     }
     // The delay bounds the cost of a clerk that retries without a pause.
     let delay = Kind::SlowReplies.up_to(ms(50)).against(Parties::CLIENTS);
-    faults(group).set(outages.iter().copied().chain([delay]));
+    fault_injector(group).set(outages.iter().copied().chain([delay]));
     change();
     let callers = Vec::from_iter(calls.into_iter().map(|call| context.spawn("client", call)));
     wait_out_outage(context);
-    faults(group).calm();
+    fault_injector(group).calm();
     for caller in callers {
         wait_for("a reply after the outage", CALL_TIMEOUT, || caller.is_finished().then_some(()));
         caller.join();

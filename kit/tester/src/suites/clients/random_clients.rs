@@ -10,7 +10,7 @@ use labrt::time::{self, Duration, Instant};
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
-use super::large_data::ODD_STRINGS;
+use super::large_data::EDGE_CASE_STRINGS;
 use crate::ensure;
 use crate::faults::CALL_TIMEOUT;
 use crate::faults::one_of;
@@ -24,7 +24,6 @@ const CLERKS_PER_THREAD: usize = 2;
 /// The average pause between two calls.
 const PAUSE_US: u64 = 10_000;
 
-/// The length of the periods in which clients may be idle.
 const IDLE_SECS: u64 = 7;
 
 const REPEATED_VALUES: [&str; 4] = ["a", "b", "\u{e9}", ""];
@@ -42,7 +41,7 @@ pub trait RandomCalls: Send + Sync + 'static {
 #[must_use = "the clients run until `stop` is called"]
 pub struct Mix<C, R: Calls> {
     clients: Vec<Arc<Client<C, R>>>,
-    checker: Client<C, R>,
+    final_reader: Client<C, R>,
     load: LoadProfile,
     stop: Arc<AtomicBool>,
     finished: Receiver<()>,
@@ -75,14 +74,14 @@ where
                         break;
                     }
                     let clerk = &clerks[labrt::rng().below(CLERKS_PER_THREAD as u64) as usize];
-                    load.call(&**clerk, &load.text(number, count));
+                    load.random_call(&**clerk, &load.value_for(number, count));
                     load.pause();
                 }
                 // The receiver is gone if the test has failed.
                 let _ = finished_tx.send(());
             });
         }
-        Mix { clients, checker: recorded(CLIENT_THREADS), load, stop, finished }
+        Mix { clients, final_reader: recorded(CLIENT_THREADS), load, stop, finished }
     }
 
     /// Connects each client to a random subset of the servers, which may be empty.
@@ -118,15 +117,14 @@ where
                 "a client still waits for a reply {CALL_TIMEOUT:?} after the last fault"
             );
         }
-        (0..self.load.keys).for_each(|key| self.checker.read(&self.load.key(key)));
+        (0..self.load.key_count).for_each(|key| self.final_reader.read(&self.load.key(key)));
     }
 }
 
 /// The randomly chosen parameters of the clients' calls.
 #[derive(Clone, Copy)]
 struct LoadProfile {
-    /// The number of keys.
-    keys: u64,
+    key_count: u64,
     /// Whether the clients write only [`REPEATED_VALUES`].
     reuses_values: bool,
     /// Whether all clients make their calls at the same moments.
@@ -134,45 +132,45 @@ struct LoadProfile {
     /// Whether all clients are idle in every second period of [`IDLE_SECS`]. Servers must then recover
     /// without the help of requests.
     goes_idle: bool,
-    /// If keys and values contain unusual strings: the index of the first key in [`ODD_STRINGS`].
-    odd_offset: Option<usize>,
+    /// If keys and values contain unusual strings: the index of the first key in [`EDGE_CASE_STRINGS`].
+    edge_case_offset: Option<usize>,
 }
 
 impl LoadProfile {
     fn random() -> Self {
         let mut rng = labrt::rng();
-        let keys = rng.between(1, 3);
-        let odd_offset = rng.chance(1, 3).then(|| rng.below(ODD_STRINGS.len() as u64) as usize);
+        let key_count = rng.between(1, 3);
+        let edge_case_offset =
+            rng.chance(1, 3).then(|| rng.below(EDGE_CASE_STRINGS.len() as u64) as usize);
         LoadProfile {
-            keys,
+            key_count,
             reuses_values: rng.chance(1, 2),
             lockstep: rng.chance(1, 2),
             goes_idle: rng.chance(1, 4),
-            odd_offset,
+            edge_case_offset,
         }
     }
 
     fn key(self, number: u64) -> String {
-        let odd = self
-            .odd_offset
-            .map(|first| ODD_STRINGS[(first + number as usize) % ODD_STRINGS.len()].to_owned());
+        let odd = self.edge_case_offset.map(|first| {
+            EDGE_CASE_STRINGS[(first + number as usize) % EDGE_CASE_STRINGS.len()].to_owned()
+        });
         odd.unwrap_or_else(|| number.to_string())
     }
 
-    /// The text of a client's call number `count`.
-    fn text(self, client: usize, count: usize) -> String {
+    /// Returns the value to write in a client's `count`-th call.
+    fn value_for(self, client: usize, count: usize) -> String {
         match self.reuses_values {
             true => one_of(&REPEATED_VALUES).to_owned(),
-            false if self.odd_offset.is_some() => {
-                format!("x {client} {count} y{}", one_of(&ODD_STRINGS))
+            false if self.edge_case_offset.is_some() => {
+                format!("x {client} {count} y{}", one_of(&EDGE_CASE_STRINGS))
             }
             false => format!("x {client} {count} y"),
         }
     }
 
-    /// Makes a random call with a random key.
-    fn call(self, client: &impl RandomCalls, text: &str) {
-        client.read_or_write(&self.key(labrt::rng().below(self.keys)), text);
+    fn random_call(self, client: &impl RandomCalls, text: &str) {
+        client.read_or_write(&self.key(labrt::rng().below(self.key_count)), text);
     }
 
     fn pause(self) {

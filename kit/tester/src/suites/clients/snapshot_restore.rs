@@ -13,10 +13,10 @@ use super::log_size::TRIM_TIMEOUT;
 use crate::faults::{Faults, Kind, Parties};
 use crate::{Amount, Cluster, Context, Helper, Node, ensure, ms, wait_for};
 
-/// How long servers get to execute a command.
+/// How long to wait for servers to execute a command.
 const SETTLE_TIME: Duration = ms(500);
 
-/// How long a server gets to catch up, and then to win an election.
+/// How long to wait for a server to catch up, and then to win an election.
 const ELECTION_WAIT: Duration = ms(1500);
 
 const MAX_ELECTION_TRIES: usize = 5;
@@ -37,7 +37,7 @@ pub enum Restore {
 }
 
 impl Restore {
-    /// The limit for the logs. With it, a snapshot follows each command.
+    /// A log size limit so low that servers take a snapshot after each command.
     pub const MAX_RAFT_STATE: Option<usize> = Some(1);
 
     /// Runs a workload with each kind of restore.
@@ -132,7 +132,7 @@ fn try_elect<N: Node>(group: &Cluster<N>, i: usize) -> bool {
     let leads = || group.node(i).is_some_and(|node| node.is_leader());
     sleep(ELECTION_WAIT);
     let others = parties(group) & !Parties::from(group.server_id(i));
-    faults(group).inject(Kind::Deaf.of(parties(group)).against(others), ELECTION_WAIT);
+    fault_injector(group).inject(Kind::Deaf.of(parties(group)).against(others), ELECTION_WAIT);
     let end = Instant::now() + ELECTION_WAIT;
     while !leads() && Instant::now() < end {
         sleep(ms(50));
@@ -153,7 +153,7 @@ impl Unanswered {
     /// Drops all replies from these groups to clients, and starts the call.
     #[track_caller]
     pub fn start<N: Node>(groups: &[&Cluster<N>], call: impl FnOnce() + Send + 'static) -> Self {
-        let faults = faults(groups[0]);
+        let faults = fault_injector(groups[0]);
         for group in groups {
             let lost = Kind::LostReplies.of(parties(group)).against(Parties::CLIENTS);
             faults.inject(lost.up_to(ms(200)), Duration::MAX);
@@ -176,11 +176,10 @@ pub fn parties<N: Node>(group: &Cluster<N>) -> Parties {
     (0..group.n()).map(|i| group.server_id(i)).collect()
 }
 
-pub(crate) fn faults<N: Node>(group: &Cluster<N>) -> Faults {
+pub(crate) fn fault_injector<N: Node>(group: &Cluster<N>) -> Faults {
     group.context().faults().expect("the test has called Faults::new")
 }
 
-/// Fails unless a key has this value.
 #[track_caller]
 pub(crate) fn check_value(client: &impl Store, key: &str, expected: &str) {
     let found = client.fetch(key);

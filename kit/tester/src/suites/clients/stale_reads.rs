@@ -14,21 +14,17 @@ use super::large_data::Store;
 use crate::faults::{Fault, Faults, Kind, Parties};
 use crate::{Amount, Cluster, Helper, Node, ensure, ms, wait_for};
 
-/// How often the test tries each [`Scenario`].
-const ROUNDS: usize = 4;
+const ROUNDS_PER_SCENARIO: usize = 4;
 
-/// The number of writers. With several, one of them finds the new leader soon.
-const WRITERS: usize = 4;
+/// With several writers, one of them finds the new leader quickly.
+const WRITER_COUNT: usize = 4;
 
-/// The number of readers. They begin one after the other, because the old leader may keep each
-/// of them waiting until the partition ends.
-const READERS: usize = 10;
+/// Readers start one by one, because the old leader may block each until the partition ends.
+const READER_COUNT: usize = 10;
 
-/// The time between the starts of two readers.
 const READER_INTERVAL: Duration = ms(100);
 
-/// The value of all keys.
-const VALUE: &str = "new";
+const WRITTEN_VALUE: &str = "new";
 
 /// How long servers without faults may take to elect a leader.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,11 +35,11 @@ enum Scenario {
     /// Its followers have replied before the election, and these replies arrive after it.
     LateReplies,
     /// A follower that reaches both sides replied, and then voted for a different server.
-    Bridge,
+    SharedFollower,
 }
 
 /// The two sides of a round's partition, as server ids.
-struct Sides {
+struct Partition {
     leader: usize,
     others: Parties,
 }
@@ -65,13 +61,13 @@ pub fn check_reads_at_old_leaders<N: Node, S: Store>(group: &Cluster<N>, client:
     let mut test = StaleReadTest {
         group,
         faults,
-        writers: clients(WRITERS),
-        readers: clients(READERS),
+        writers: clients(WRITER_COUNT),
+        readers: clients(READER_COUNT),
         key_count: 0,
     };
-    for _ in 0..Amount::Operations.up_to(ROUNDS) {
+    for _ in 0..Amount::Operations.up_to(ROUNDS_PER_SCENARIO) {
         test.run_round(Scenario::LateReplies);
-        test.run_round(Scenario::Bridge);
+        test.run_round(Scenario::SharedFollower);
     }
 }
 
@@ -93,7 +89,7 @@ impl<N: Node, S: Store> StaleReadTest<'_, N, S> {
         for writer in self.writers.clone() {
             let (key, written) = (self.new_key(), written.clone());
             threads.push(self.group.context().spawn("writer", move || {
-                writer.create(&key, VALUE);
+                writer.create(&key, WRITTEN_VALUE);
                 written.send(key).expect("the round waits for its writers");
             }));
         }
@@ -113,29 +109,29 @@ impl<N: Node, S: Store> StaleReadTest<'_, N, S> {
         threads.into_iter().for_each(Helper::join);
     }
 
-    /// Lets the leader commit an entry of its term, and shows this leader to the readers.
+    /// Makes the leader commit an entry in its term, and lets the readers discover that leader.
     #[track_caller]
-    fn prepare_round(&mut self) -> Sides {
+    fn prepare_round(&mut self) -> Partition {
         let key = self.new_key();
-        self.writers[0].create(&key, VALUE);
+        self.writers[0].create(&key, WRITTEN_VALUE);
         self.readers.iter().for_each(|reader| drop(reader.fetch(&key)));
         // Only a follower that has all entries can win the next election.
         sleep(ms(300));
         let leader = wait_for("a leader", LEADER_TIMEOUT, || self.group.leader());
         let followers = (0..self.group.n()).filter(|&i| i != leader);
         let others = followers.map(|i| self.group.server_id(i)).collect();
-        Sides { leader: self.group.server_id(leader), others }
+        Partition { leader: self.group.server_id(leader), others }
     }
 
     /// Injects the scenario's faults. Returns when it is time to partition the leader.
-    fn inject_faults(&self, scenario: Scenario, &Sides { leader, others }: &Sides) {
+    fn inject_faults(&self, scenario: Scenario, &Partition { leader, others }: &Partition) {
         match scenario {
             Scenario::LateReplies => {
                 let slow = Kind::SlowReplies.of(others).against(leader).up_to(ms(3000));
                 self.faults.inject(slow, Duration::MAX);
                 sleep(ms(500));
             }
-            Scenario::Bridge => {
+            Scenario::SharedFollower => {
                 let far = Parties::from_iter(others.ids().skip(1));
                 self.faults.inject(Kind::Bridge.of(leader).against(far), Duration::MAX);
                 // The partition must precede the next heartbeat, whose reply has the new term. With
@@ -168,11 +164,11 @@ fn check_read(reader: &impl Store, key: &str, leader: usize, scenario: Scenario)
     let found = reader.fetch(key);
     let reason = match scenario {
         Scenario::LateReplies => "replies from before the election still arrived there",
-        Scenario::Bridge => "one follower had reached both sides until the election",
+        Scenario::SharedFollower => "one follower had reached both sides until the election",
     };
     ensure!(
-        found.as_deref() == Some(VALUE),
-        WrongResult { key, expected: VALUE, found },
+        found.as_deref() == Some(WRITTEN_VALUE),
+        WrongResult { key, expected: WRITTEN_VALUE, found },
         "{} that had returned before. At first the reader reached only the replaced leader \
          S{leader}, and {reason}",
         reader.describe_miss(key)

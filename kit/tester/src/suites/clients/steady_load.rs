@@ -25,7 +25,7 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_secs(20);
 /// Clients that repeat a call until the test stops them.
 #[must_use = "stop the load"]
 pub struct SteadyLoad {
-    is_over: Arc<AtomicBool>,
+    should_stop: Arc<AtomicBool>,
     threads: Vec<Helper<()>>,
 }
 
@@ -37,13 +37,13 @@ impl SteadyLoad {
         first: usize,
         calls: impl IntoIterator<Item = impl Fn() + Send + 'static>,
     ) -> Self {
-        let is_over = Arc::new(AtomicBool::new(false));
+        let should_stop = Arc::new(AtomicBool::new(false));
         let (starting, started) = unbounded::<()>();
         // Counts the paused clients, until they have made `first` calls again.
         let paused = Arc::new(AtomicUsize::new(0));
         let mut threads = Vec::new();
         for (number, call) in calls.into_iter().enumerate() {
-            let is_over = Arc::clone(&is_over);
+            let should_stop = Arc::clone(&should_stop);
             let paused = Arc::clone(&paused);
             let starting = starting.clone();
             let started = started.clone();
@@ -51,7 +51,7 @@ impl SteadyLoad {
                 (0..first).for_each(|_| call());
                 drop(starting);
                 let mut calls = 0;
-                while !is_over.load(Relaxed) {
+                while !should_stop.load(Relaxed) {
                     sleep(CALL_INTERVAL);
                     call();
                     calls += 1;
@@ -72,23 +72,23 @@ impl SteadyLoad {
         while paused.load(Relaxed) > 0 {
             sleep(10 * CALL_INTERVAL);
         }
-        SteadyLoad { is_over, threads }
+        SteadyLoad { should_stop, threads }
     }
 
     /// Waits for the last call of each client.
     #[track_caller]
     pub fn stop(self) {
-        self.is_over.store(true, Relaxed);
+        self.should_stop.store(true, Relaxed);
         self.threads.into_iter().for_each(Helper::join);
     }
 }
 
-/// Makes a `change` of the configuration while clients read all shards. A new client asks the new
-/// owners, so it gets its replies only when the shards have moved.
+/// Changes the configuration while clients read all shards. A new client asks the new owners, so it
+/// gets its replies only after the shards have moved.
 ///
 /// # Panics
 ///
-/// If this takes more than 20 seconds, or if the configuration before the change does.
+/// If either the initial or the new configuration takes more than 20 seconds to serve all shards.
 #[track_caller]
 pub fn check_change_under_load<S: Store>(
     context: &Context,

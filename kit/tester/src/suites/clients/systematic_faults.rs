@@ -101,12 +101,12 @@ where
     #[doc(hidden)]
     #[track_caller]
     pub fn sweep_late_requests(&self, job: fn(&Client<C, R>)) {
-        const CLIENTS: usize = 3;
-        let mut cast = Cast::new(self, CLIENTS);
+        const CLIENT_COUNT: usize = 3;
+        let mut cast = Cast::new(self, CLIENT_COUNT);
         let walk = Walk::new(self.cluster().context()).over(self.cluster(), Crashes::Never);
         let walk = walk.without(Class::Losses).without(Class::Delays).without(Class::Doubles);
         walk.sweep_with_readers(0, reader_of(self, &[BUSY]), |scene| {
-            for _ in 0..CLIENTS {
+            for _ in 0..CLIENT_COUNT {
                 cast.run(scene, self.all(), job);
                 scene.move_on("a client has finished its writes", cast.is_done());
             }

@@ -9,7 +9,6 @@ use labrt::time::Duration;
 use super::{Calls, Client, Harness};
 use crate::{Helper, Node};
 
-/// How long the clients run before the measurement.
 const WARM_UP: Duration = Duration::from_secs(1);
 
 impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {

@@ -6,7 +6,7 @@ use record::bundle::{self, Operation as TimelineOp};
 const MAX_TEXT_CHARS: usize = 200;
 
 /// Returns the operations of a checked history, in the order of their calls.
-pub(super) fn operations<M: Model>(
+pub(super) fn from_history<M: Model>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     report: &Report,

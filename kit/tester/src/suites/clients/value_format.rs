@@ -5,9 +5,9 @@ use std::fmt;
 const MAX_SHOWN_CHARS: usize = 24;
 
 /// Displays a value. Truncates a long one to its length and its end, which has the latest appends.
-pub(crate) struct Brief<'a>(pub(crate) &'a str);
+pub(crate) struct Elided<'a>(pub(crate) &'a str);
 
-impl fmt::Display for Brief<'_> {
+impl fmt::Display for Elided<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.0.char_indices().rev().nth(MAX_SHOWN_CHARS - 1) {
             Some((at, _)) if at > 0 => {
@@ -24,7 +24,7 @@ fn common_prefix_len(one: &str, other: &str) -> usize {
 
 /// Returns the part of a value around its first difference from another one. A finding would keep
 /// only the ends of a long value.
-pub(crate) fn near_difference<'a>(value: &'a str, other: &str) -> &'a str {
+pub(crate) fn diff_excerpt<'a>(value: &'a str, other: &str) -> &'a str {
     const CONTEXT_CHARS: usize = 150;
     let at = common_prefix_len(value, other);
     let start = value[..at].char_indices().rev().nth(CONTEXT_CHARS).map_or(0, |(start, _)| start);
@@ -49,7 +49,7 @@ mod tests {
 
     #[test]
     fn long_value_shows_end_and_length() {
-        let brief = |value: &str| Brief(value).to_string();
+        let brief = |value: &str| Elided(value).to_string();
         assert_eq!(brief(""), r#""""#);
         assert_eq!(brief(&"a".repeat(24)), format!("{:?}", "a".repeat(24)));
         assert_eq!(brief(&"ä".repeat(25)), format!("..{:?} (50 bytes)", "ä".repeat(24)));
@@ -66,8 +66,8 @@ mod tests {
     fn a_long_value_keeps_the_part_that_differs() {
         let [value, other] = ["x", "y"].map(|it| format!("{0}{it}{0}", "ä".repeat(1000)));
         let expected = format!("{}x{}", "ä".repeat(151), "ä".repeat(149));
-        assert_eq!(near_difference(&value, &other), expected);
-        assert_eq!(near_difference("ab", "abc"), "ab");
+        assert_eq!(diff_excerpt(&value, &other), expected);
+        assert_eq!(diff_excerpt("ab", "abc"), "ab");
     }
 
     #[test]

@@ -12,7 +12,7 @@ pub(super) fn element(client: usize, j: usize) -> String {
 /// Returns the position and number of each of a client's elements in `value`, in order.
 ///
 /// Each element has exactly one `x`, at its start, so one scan finds them all.
-fn elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usize)> {
+fn find_elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usize)> {
     let mut head = String::new();
     write!(head, "x {client} ").expect("a write to a string cannot fail");
     value.match_indices('x').filter_map(move |(position, _)| {
@@ -33,7 +33,7 @@ fn elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usize)> 
 #[track_caller]
 pub fn check_clnt_appends(client: usize, value: &str, count: usize) {
     let mut positions: Vec<Option<usize>> = vec![None; count];
-    for (position, j) in elements(client, value).filter(|&(_, j)| j < count) {
+    for (position, j) in find_elements(client, value).filter(|&(_, j)| j < count) {
         let earlier = positions[j].replace(position);
         ensure!(
             earlier.is_none(),

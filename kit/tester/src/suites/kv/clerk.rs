@@ -4,7 +4,7 @@ use porcupine::Text;
 use porcupine::kv::{KvInput, KvOutput};
 
 use super::history::Client;
-use crate::clients::value_format::{Brief, first_difference, near_difference};
+use crate::clients::value_format::{Elided, diff_excerpt, first_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::ensure;
 use crate::for_suites::note_access;
@@ -66,18 +66,20 @@ impl<C: Clerk> Client<C> {
         let call = self.begin(format_args!("get({key:?})"));
         note_access(self.context(), key, None);
         let value = self.clerk().get(key);
-        call.end(|calls| (KvInput::Get { key: calls.key(key) }, calls.value(key, &value)));
-        self.done(&Brief(&value));
+        call.end(|calls| {
+            (KvInput::Get { key: calls.intern_key(key) }, calls.intern_value(key, &value))
+        });
+        self.done(&Elided(&value));
         value
     }
 
     /// Sets the value of a key.
     pub fn put(&self, key: &str, value: &str) {
-        let call = self.begin(format_args!("put({key:?}, {})", Brief(value)));
+        let call = self.begin(format_args!("put({key:?}, {})", Elided(value)));
         note_access(self.context(), key, Some(value));
         self.clerk().put(key, value);
         call.end(|calls| {
-            let (key, value) = (calls.key(key), Text::from(value));
+            let (key, value) = (calls.intern_key(key), Text::from(value));
             (KvInput::Put { key, value }, KvOutput::Nothing)
         });
         self.done(&"ok");
@@ -85,16 +87,17 @@ impl<C: Clerk> Client<C> {
 
     /// Appends to a key's value. Returns the old value in some labs, and `None` in the others.
     pub fn append(&self, key: &str, value: &str) -> Option<String> {
-        let call = self.begin(format_args!("append({key:?}, {})", Brief(value)));
+        let call = self.begin(format_args!("append({key:?}, {})", Elided(value)));
         note_access(self.context(), key, Some(value));
         let before = self.clerk().append(key, value);
         call.end(|calls| {
-            let output = before.as_ref().map_or(KvOutput::Nothing, |old| calls.value(key, old));
-            (KvInput::Append { key: calls.key(key), value: Text::from(value) }, output)
+            let output =
+                before.as_ref().map_or(KvOutput::Nothing, |old| calls.intern_value(key, old));
+            (KvInput::Append { key: calls.intern_key(key), value: Text::from(value) }, output)
         });
         match &before {
             None => self.done(&"ok"),
-            Some(before) => self.done(&Brief(before)),
+            Some(before) => self.done(&Elided(before)),
         }
         before
     }
@@ -107,13 +110,13 @@ impl<C: Clerk> Client<C> {
             found == value,
             WrongResult {
                 key,
-                expected: near_difference(value, &found),
-                found: near_difference(&found, value)
+                expected: diff_excerpt(value, &found),
+                found: diff_excerpt(&found, value)
             },
             "get({key:?}): {}\n  expected {}\n  received {}",
             first_difference(value, &found),
-            Brief(value),
-            Brief(&found)
+            Elided(value),
+            Elided(&found)
         );
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use porcupine::kv::{KvInput, KvModel, KvOutput, ReadAwareKvModel};
 use porcupine::{Limits, Operation, TextPool, Verdict, log};
 
-use crate::clients::value_format::Brief;
+use crate::clients::value_format::Elided;
 use crate::clients::{self, Calls, CheckedPage, Frame};
 
 /// A clerk and its connections.
@@ -20,8 +20,7 @@ pub type Mix<C> = clients::Mix<C, KvCalls>;
 
 /// The calls of these labs: get, put and append.
 ///
-/// Most values that clients read are an earlier value with more text at the end.
-/// To save memory, such values share their common beginning.
+/// Most values that clients read extend an earlier value, so they share prefixes to save memory.
 #[derive(Default)]
 pub struct KvCalls {
     keys: BTreeMap<String, Arc<str>>,
@@ -30,7 +29,7 @@ pub struct KvCalls {
 
 impl KvCalls {
     /// Interns a key, so that all operations on the key share one string.
-    pub(super) fn key(&mut self, key: &str) -> Arc<str> {
+    pub(super) fn intern_key(&mut self, key: &str) -> Arc<str> {
         if let Some(known) = self.keys.get(key) {
             return Arc::clone(known);
         }
@@ -40,7 +39,7 @@ impl KvCalls {
     }
 
     /// Returns the output of an operation that returned the value of a key.
-    pub(super) fn value(&mut self, key: &str, value: &str) -> KvOutput {
+    pub(super) fn intern_value(&mut self, key: &str, value: &str) -> KvOutput {
         KvOutput::Value(self.values.share(key, value))
     }
 }
@@ -73,9 +72,9 @@ impl Calls for KvCalls {
         let faster = || ReadAwareKvModel::of(history);
         let mut page = frame.checked_page(&KvModel, faster, history, limits);
         let reads = page.violations(history);
-        if let Some((append, line)) = reads.iter().find_map(|read| duplicate(history, read)) {
+        if let Some((append, line)) = reads.iter().find_map(|read| find_duplicate(history, read)) {
             page.mark_duplicate(append, &line);
-        } else if let Some(line) = reads.iter().find_map(|read| lost_write(history, read)) {
+        } else if let Some(line) = reads.iter().find_map(|read| find_lost_write(history, read)) {
             page.prepend_reason(&line);
         }
         page
@@ -85,7 +84,7 @@ impl Calls for KvCalls {
 type KvOperation = Operation<KvInput, KvOutput>;
 
 /// Finds and describes an append that `read` returns more often than clients wrote it.
-fn duplicate<'a>(
+fn find_duplicate<'a>(
     history: &'a [KvOperation],
     read: &KvOperation,
 ) -> Option<(&'a KvOperation, String)> {
@@ -104,7 +103,7 @@ fn duplicate<'a>(
         let seen = Some(result.matches(value.as_str()).count()).filter(|&seen| seen > 1)?;
         let written: usize =
             writes.iter().map(|(_, all)| all.matches(value.as_str()).count()).sum();
-        let (reader, writer, value) = (read.client, append.client, Brief(value));
+        let (reader, writer, value) = (read.client, append.client, Elided(value));
         let line =
             format!("client {reader} reads client {writer}'s append of {value} {seen} times");
         (seen > written).then_some((*append, line))
@@ -113,7 +112,7 @@ fn duplicate<'a>(
 
 /// Describes the first completed write that the result of `read` lacks, unless the result begins
 /// with a put that may have overwritten it.
-fn lost_write(history: &[KvOperation], read: &KvOperation) -> Option<String> {
+fn find_lost_write(history: &[KvOperation], read: &KvOperation) -> Option<String> {
     let KvOutput::Value(result) = &read.output else { return None };
     let result = result.to_string();
     let of_key = history.iter().filter(|one| one.input.key() == read.input.key());
@@ -131,7 +130,7 @@ fn lost_write(history: &[KvOperation], read: &KvOperation) -> Option<String> {
             return None;
         };
         let value = Some(value.to_string()).filter(|value| !result.contains(value))?;
-        let (reader, writer, value) = (read.client, write.client, Brief(&value));
+        let (reader, writer, value) = (read.client, write.client, Elided(&value));
         Some(format!(
             "client {reader} reads a value without client {writer}'s earlier write of {value}"
         ))
@@ -160,7 +159,9 @@ mod tests {
         let line = |result: &str| {
             let read =
                 operation(4, KvInput::Get { key: "k".into() }, KvOutput::Value(result.into()));
-            duplicate(&history, &read).map(|(_, line)| line).or(lost_write(&history, &read))
+            find_duplicate(&history, &read)
+                .map(|(_, line)| line)
+                .or(find_lost_write(&history, &read))
         };
         assert_eq!(
             line("abab").as_deref(),

@@ -31,7 +31,7 @@ const MAX_REAL_CONCURRENCY: usize = 50;
 #[doc(alias = "many clients")]
 pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     let clients = Mix::start(harness);
-    // Throttling could make servers fall behind that keep up in real time.
+    // With throttling, servers that keep up in real time could fall behind.
     labrt::work::set_throttling(false);
     let (replied, replies) = unbounded();
     let permits = (labrt::clock() == Clock::Real).then(|| bounded(MAX_REAL_CONCURRENCY));

@@ -1,5 +1,5 @@
-//! Checks PutHash from the 2014 labs, which replaces a value with a hash of the value and a text,
-//! and returns the old value.
+//! Checks the PutHash operation of the 2014 key/value labs. It replaces a key's value with a hash
+//! of that value and its argument, and returns the old value.
 
 use super::clerk::Clerk;
 use super::history::Client;

@@ -1,4 +1,4 @@
-//! Checks that sequential operations are fast enough.
+//! Checks that a key/value service executes sequential operations fast enough.
 
 use labrt::time::Duration;
 
@@ -7,8 +7,7 @@ use super::clerk::Clerk;
 use super::history::Harness;
 use crate::{Node, Stopwatch, note_call};
 
-/// The number of operations.
-const OPERATIONS: usize = 1000;
+const APPEND_COUNT: usize = 1000;
 
 /// Requires at least three operations per heartbeat interval of 100 ms.
 const MAX_TIME_PER_OP: Duration = Duration::from_nanos(100_000_000 / 3);
@@ -27,12 +26,12 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     clerk.get("x");
 
     let stopwatch = Stopwatch::start();
-    for j in 0..OPERATIONS {
+    for j in 0..APPEND_COUNT {
         let value = element(0, j);
         note_call(|| format!("append(\"x\", {value:?})"), || clerk.append("x", &value));
     }
     let taken = stopwatch.stop();
 
-    check_clnt_appends(0, &clerk.get("x"), OPERATIONS);
-    taken.assert_at_most(MAX_TIME_PER_OP * OPERATIONS as u32, OPERATIONS);
+    check_clnt_appends(0, &clerk.get("x"), APPEND_COUNT);
+    taken.assert_at_most(MAX_TIME_PER_OP * APPEND_COUNT as u32, APPEND_COUNT);
 }

@@ -5,8 +5,8 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use crate::clients::outages::{Write, check_outage};
-use crate::clients::snapshot_restore::{check_value, faults};
+use crate::clients::outages::{WriteFn, check_outage};
+use crate::clients::snapshot_restore::{check_value, fault_injector};
 use crate::clients::{Store, parties};
 use crate::faults::{Kind, Parties};
 use crate::{Amount, Cluster, Node, ms};
@@ -24,7 +24,7 @@ pub fn check_handover_outage<N: Node, S: Store>(
     groups: &[Cluster<N>],
     move_shard: impl Fn(usize, usize),
     client: impl Fn() -> S,
-    append: Write<S>,
+    append: WriteFn<S>,
 ) {
     for (shard, g) in [(0, 0), (1, 0), (2, 2)] {
         move_shard(shard, g);
@@ -47,11 +47,11 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     groups: &[Cluster<N>],
     move_shard: impl Fn(usize, usize),
     client: impl Fn() -> S,
-    append: Write<S>,
+    append: WriteFn<S>,
 ) {
     Amount::Servers.need(3);
     let context = groups[0].context();
-    let faults = faults(&groups[0]);
+    let faults = fault_injector(&groups[0]);
     let [home, away] = [0, 1].map(|g| parties(&groups[g]));
     let key = KEYS[0];
     move_shard(0, 0);

@@ -9,8 +9,7 @@ use super::{Gid, Groups, gid, names};
 use crate::faults::{Crashes, Walk, one_of};
 use crate::{Cluster, Node};
 
-/// The number of shards.
-const SHARDS: u64 = 10;
+const SHARD_COUNT: u64 = 10;
 
 const ROUND_DURATION: Duration = Duration::from_secs(4);
 
@@ -49,7 +48,7 @@ fn random_changes(present: &mut Vec<usize>, sizes: &[usize]) -> Vec<Change> {
         6 | 7 if present.len() > 1 => {
             vec![Change::Leave(vec![gid(present[0])]), join(&present[..1])]
         }
-        _ => vec![Change::Move(rng.below(SHARDS) as usize, gid(one_of(present)))],
+        _ => vec![Change::Move(rng.below(SHARD_COUNT) as usize, gid(one_of(present)))],
     }
 }
 

@@ -10,7 +10,7 @@ use crate::clients::snapshot_restore::check_value;
 use crate::clients::{Restore, Store, Unanswered};
 use crate::ms;
 
-/// How long groups get to make all possible progress on a configuration change.
+/// How long to wait for groups to make all possible progress on a configuration change.
 const SETTLE_TIME: Duration = ms(1000);
 
 impl Groups {
@@ -34,7 +34,7 @@ impl Groups {
         };
         change(Change::Join([(gid(1), names(1, second.n()))].into()));
         give_to(0);
-        // This client stays, so after each change it first asks the previous owner.
+        // This client is reused, so after each change it first asks the previous owner.
         let writer = Arc::new(client());
         // A key that begins with "2" is in shard 0.
         let key = format!("2 at {restore:?}");
@@ -44,7 +44,7 @@ impl Groups {
         };
         writer.create(&key, "a");
 
-        // The second group is down, so the first one can neither give nor get the shard.
+        // The second group is down, so the first one can neither send nor receive the shard.
         for (owner, text, expected) in [(1, "b", "ab"), (0, "c", "abc")] {
             self.shutdown_group(1);
             restore.after(first, || give_to(owner));

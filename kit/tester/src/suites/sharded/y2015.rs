@@ -45,7 +45,7 @@ pub struct Service<N: Node, C> {
     master: Master,
     groups: Vec<Cluster<N>>,
     network: TestNetwork,
-    late: LateRequests,
+    late_requests: LateRequests,
     /// Kills a server of a group.
     kill: fn(&Cluster<N>, usize),
 }
@@ -62,19 +62,20 @@ impl<N: Node, C: Clerk> Service<N, C> {
     ) -> Self {
         ctx.set_columns(Columns::None);
         ctx.set_shard_of(|key| {
-            usize::from(key.bytes().next().unwrap_or(0)) % config_changes::SHARDS as usize
+            usize::from(key.bytes().next().unwrap_or(0)) % config_changes::SHARD_COUNT as usize
         });
         let network = TestNetwork::new(ctx, Net::Sockets);
         let masters = Cluster::on(&network, "master", SERVERS, master.make_server);
         let names = masters.names().to_vec();
-        let late = LateRequests::default();
-        let links = Links::with_late_requests(network.network(), &late);
+        let late_requests = LateRequests::default();
+        let links = Links::with_late_requests(network.network(), &late_requests);
         // As in Go, all clerks ask the same master first. The others may be far behind.
         let clerks = Harness::new(masters, move |masters| make_clerk(masters, links.make_end()))
             .without_shuffling();
         let make_server = Arc::new(make_server);
         let start = |g| {
-            let (net, late, faults) = (network.network().clone(), late.clone(), ctx.faults());
+            let (net, late, faults) =
+                (network.network().clone(), late_requests.clone(), ctx.faults());
             let (make_server, names) = (Arc::clone(&make_server), names.clone());
             Cluster::on(&network, &format!("{}-", gid(g)), servers, move |setup| {
                 let links = Links::of_server(&net, &late, faults.as_ref());
@@ -84,7 +85,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
             })
         };
         let groups = (0..groups).map(start).collect();
-        Service { clerks, master, groups, network, late, kill }
+        Service { clerks, master, groups, network, late_requests, kill }
     }
 
     /// The clerks' harness.
@@ -105,7 +106,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
 
     /// The setting that decides how many requests of clerks and groups arrive twice.
     pub fn late(&self) -> &LateRequests {
-        &self.late
+        &self.late_requests
     }
 
     /// All groups.

@@ -7,7 +7,7 @@ use porcupine::versioned::{VersionedInput, VersionedOutput};
 use serde::{Deserialize, Serialize};
 
 use super::history::Client;
-use crate::clients::value_format::{Brief, first_difference};
+use crate::clients::value_format::{Elided, first_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::for_suites::{note_access, note_rejection};
 use crate::{ensure, fail};
@@ -101,12 +101,12 @@ impl<C: Clerk> Client<C> {
         call.end(|_| {
             let output = match &found {
                 Ok((value, version)) => VersionedOutput::Value(value.as_str().into(), *version),
-                Err(error) => output(*error),
+                Err(error) => error_to_output(*error),
             };
             (VersionedInput::Get { key: key.into() }, output)
         });
         match &found {
-            Ok((value, version)) => self.done(&format_args!("{}, {version}", Brief(value))),
+            Ok((value, version)) => self.done(&format_args!("{}, {version}", Elided(value))),
             Err(error) => self.done(&format_args!("{error:?}")),
         }
         found
@@ -114,12 +114,12 @@ impl<C: Clerk> Client<C> {
 
     /// Replaces the value of a key if the key has this version.
     pub fn put(&self, key: &str, value: &str, version: u64) -> Result<(), KvError> {
-        let call = self.begin(format_args!("put({key:?}, {}, {version})", Brief(value)));
+        let call = self.begin(format_args!("put({key:?}, {}, {version})", Elided(value)));
         note_access(self.context(), key, Some(value));
         let done = self.clerk().put(key, value, version);
         call.end(|_| {
             let (key, value) = (key.into(), Text::from(value));
-            let output = done.map_or_else(output, |()| VersionedOutput::Written);
+            let output = done.map_or_else(error_to_output, |()| VersionedOutput::Written);
             (VersionedInput::Put { key, value, version }, output)
         });
         match &done {
@@ -171,16 +171,15 @@ impl<C: Clerk> Client<C> {
                 }
                 Ok((other, its)) if value.len() > MAX_SHOWN_LEN => format!(
                     "expected version {version}, received version {its} with {}",
-                    Brief(other)
+                    Elided(other)
                 ),
-                _ => format!("expected {} at version {version}, received {found:?}", Brief(value)),
+                _ => format!("expected {} at version {version}, received {found:?}", Elided(value)),
             }
         );
     }
 }
 
-/// Converts an error to the output that the history records.
-fn output(error: KvError) -> VersionedOutput {
+fn error_to_output(error: KvError) -> VersionedOutput {
     match error {
         KvError::NoKey => VersionedOutput::NoKey,
         KvError::WrongVersion => VersionedOutput::WrongVersion,

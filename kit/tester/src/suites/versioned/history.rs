@@ -6,7 +6,7 @@ use porcupine::versioned::{
 };
 use porcupine::{Limits, Operation, Verdict};
 
-use crate::clients::value_format::Brief;
+use crate::clients::value_format::Elided;
 use crate::clients::{self, Calls, CheckedPage, Frame};
 
 /// A clerk and its connections.
@@ -54,10 +54,10 @@ impl Calls for VersionedCalls {
     }
 }
 
-type Call = Operation<VersionedInput, VersionedOutput>;
+type VersionedOp = Operation<VersionedInput, VersionedOutput>;
 
 /// Describes how an operation's result contradicts that of a put on its key, if it does.
-fn find_conflict(history: &[Call], one: &Call, put: &Call) -> Option<String> {
+fn find_conflict(history: &[VersionedOp], one: &VersionedOp, put: &VersionedOp) -> Option<String> {
     let VersionedInput::Put { value, version, .. } = &put.input else { return None };
     let is_earlier = put.ret < one.call;
     let stale;
@@ -83,7 +83,7 @@ fn find_conflict(history: &[Call], one: &Call, put: &Call) -> Option<String> {
         }
         _ => return None,
     };
-    let put = format!("client {}'s put({}, {version})", put.client, Brief(&value.to_string()));
+    let put = format!("client {}'s put({}, {version})", put.client, Elided(&value.to_string()));
     Some(format!("client {} {what} {put}, for which the clerk returned {result}", one.client))
 }
 
@@ -103,8 +103,9 @@ mod tests {
             (Written, 1, &get, Value("u".into(), 1), "nothing to say"),
             (VersionedOutput::Maybe, 3, &get, Value("v".into(), 2), "nothing to say"),
         ] {
-            let first = Call { client: 0, input: put.clone(), call: 0, output: of_put, ret: 2 };
-            let second = Call { client: 1, input: input.clone(), call, output, ret: 4 };
+            let first =
+                VersionedOp { client: 0, input: put.clone(), call: 0, output: of_put, ret: 2 };
+            let second = VersionedOp { client: 1, input: input.clone(), call, output, ret: 4 };
             let line = find_conflict(&[], &second, &first).unwrap_or("nothing to say".to_owned());
             assert!(line.contains(expected), "{line}");
         }

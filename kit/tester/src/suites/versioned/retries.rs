@@ -8,8 +8,8 @@ use crate::clients::{Restore, Store, Unanswered, parties};
 use crate::faults::{Kind, Parties};
 use crate::{Cluster, Node, ensure_eq, ms};
 
-/// Checks that no certain result becomes `Maybe`. The cluster has a single server, because a clerk
-/// may send even its first request to several. The test must have created
+/// Checks that a clerk never reports a definite result as `Maybe`. The cluster has a single server,
+/// because a clerk may send even its first request to several. The test must have created
 /// [`Faults`](crate::faults::Faults).
 #[track_caller]
 pub fn check_certain_results<N: Node, C: Clerk>(server: &Cluster<N>, client: &Client<C>) {

@@ -10,7 +10,7 @@ use super::history::{Client, Harness};
 use crate::{Amount, Helper, Node};
 use crate::{ensure, fail};
 
-/// The numbers of puts of some clients, by result.
+/// Counts of puts, by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Puts {
     /// Puts that succeeded.

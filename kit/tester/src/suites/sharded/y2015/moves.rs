@@ -1,4 +1,4 @@
-//! The bodies of the course's tests: shards move while clients use them.
+//! The course's tests of a sharded key/value service, in which shards move while clients use them.
 //!
 //! Ported from `shardkv/test_test.go` of MIT 6.824, 2015. Each function panics if the service
 //! fails its test.
@@ -13,46 +13,43 @@ use crate::kv::{Clerk, Client, PutHash};
 use crate::sharded::gid;
 use crate::{Cluster, Node, randstring};
 
-/// The number of groups.
-const GROUPS: usize = 3;
+const GROUP_COUNT: usize = 3;
 
-/// The number of random keys.
-const KEYS: usize = 10;
+const KEY_COUNT: usize = 10;
 
-/// The number of shards. The keys "0" to "9" are in different shards.
-const SHARDS: usize = 10;
+/// The keys "0" to "9" are in different shards.
+const SHARD_COUNT: usize = 10;
 
 /// The number of groups, and the number of servers of each.
-pub const SIZE: [usize; 2] = [GROUPS, SERVERS];
+pub const SIZE: [usize; 2] = [GROUP_COUNT, SERVERS];
 
-/// Random keys, and the values that they must have.
-struct KvTable(Vec<[String; 2]>);
+struct ExpectedValues(Vec<[String; 2]>);
 
-impl KvTable {
-    fn put<C: Clerk>(client: &Client<C>) -> Self {
-        let mut table = KvTable((0..KEYS).map(|_| [randstring(10), String::new()]).collect());
-        table.put_again(client);
+impl ExpectedValues {
+    fn populate<C: Clerk>(client: &Client<C>) -> Self {
+        let mut table =
+            ExpectedValues((0..KEY_COUNT).map(|_| [randstring(10), String::new()]).collect());
+        table.overwrite_all(client);
         table
     }
 
-    fn put_again<C: Clerk>(&mut self, client: &Client<C>) {
+    fn overwrite_all<C: Clerk>(&mut self, client: &Client<C>) {
         for [key, value] in &mut self.0 {
             *value = randstring(10);
             client.put(key, value);
         }
     }
 
-    /// Checks all values, and replaces them.
     #[track_caller]
-    fn check_and_put<C: Clerk>(&mut self, client: &Client<C>) {
+    fn check_and_overwrite<C: Clerk>(&mut self, client: &Client<C>) {
         for [key, value] in &self.0 {
             client.check(key, value);
         }
-        self.put_again(client);
+        self.overwrite_all(client);
     }
 }
 
-/// The write with which the tests of a year change a value.
+/// The write operation that a course year's tests use.
 pub enum Write<C> {
     /// The Put of 2013.
     Put,
@@ -62,12 +59,12 @@ pub enum Write<C> {
     Append,
 }
 
-/// Writes a text to a key, and changes the expected value in the same way.
-type Writer<C> = Box<dyn Fn(&Client<C>, &str, &str, &mut String) + Send + Sync>;
+/// Writes to a key, and updates the expected value to match.
+type WriteFn<C> = Box<dyn Fn(&Client<C>, &str, &str, &mut String) + Send + Sync>;
 
 impl<C: Clerk> Write<C> {
     /// Returns the function that makes this write. A group must have joined.
-    fn writer<N: Node>(self, service: &Service<N, C>) -> Writer<C> {
+    fn into_fn<N: Node>(self, service: &Service<N, C>) -> WriteFn<C> {
         match self {
             Write::Put => Box::new(|client, key, text, value| {
                 client.put(key, text);
@@ -90,23 +87,23 @@ pub fn basic<N: Node, C: Clerk>(service: &Service<N, C>) {
     basic_with(service, Write::Append);
 }
 
-/// Runs [`basic`] with the write of any year.
+/// Runs [`basic`] with the given write operation.
 pub fn basic_with<N: Node, C: Clerk>(service: &Service<N, C>, write: Write<C>) {
     service.join(0);
     let (client, mut value) = (service.client(), "x".to_owned());
     client.put("a", &value);
-    write.writer(service)(&client, "a", "b", &mut value);
+    write.into_fn(service)(&client, "a", "b", &mut value);
     client.check("a", &value);
-    let mut table = KvTable::put(&client);
-    for g in 1..GROUPS {
+    let mut table = ExpectedValues::populate(&client);
+    for g in 1..GROUP_COUNT {
         service.join(g);
         sleep(ms(1000));
-        table.check_and_put(&client);
+        table.check_and_overwrite(&client);
     }
-    for g in 0..GROUPS - 1 {
+    for g in 0..GROUP_COUNT - 1 {
         service.leave(g);
         sleep(ms(1000));
-        table.check_and_put(&client);
+        table.check_and_overwrite(&client);
     }
 }
 
@@ -115,7 +112,7 @@ pub fn basic_with<N: Node, C: Clerk>(service: &Service<N, C>, write: Write<C>) {
 pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     service.join(0);
     let client = service.client();
-    let keys: Vec<String> = (0..SHARDS).map(|i| i.to_string()).collect();
+    let keys: Vec<String> = (0..SHARD_COUNT).map(|i| i.to_string()).collect();
     keys.iter().for_each(|key| client.put(key, key));
     service.join(1);
     sleep(ms(5000));
@@ -125,7 +122,7 @@ pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     let (found, finds) = unbounded();
     let begin = Instant::now();
     // The clients of the other half never get a reply. They end with the test.
-    let _clients = service.clerks().spawn_clients(SHARDS, move |i, client| {
+    let _clients = service.clerks().spawn_clients(SHARD_COUNT, move |i, client| {
         client.check(&i.to_string(), &i.to_string());
         // The receiver is gone after the ten seconds.
         let _ = found.send(());
@@ -134,7 +131,7 @@ pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     let count = std::iter::from_fn(|| finds.recv_timeout(left()).ok()).count();
     sleep(left());
     ensure!(
-        count > SHARDS / 3 && count < 2 * (SHARDS / 3),
+        count > SHARD_COUNT / 3 && count < 2 * (SHARD_COUNT / 3),
         WrongResult { expected: 4..=5, found: count, timed: true },
         "{count} keys work without group 0, expected 4 or 5"
     );
@@ -146,18 +143,18 @@ pub fn limp<N: Node, C: Clerk>(service: &Service<N, C>) {
     let client = service.client();
     client.put("a", "b");
     client.check("a", "b");
-    (0..GROUPS).for_each(|g| service.kill(g, labrt::rng().below(SERVERS as u64) as usize));
-    let mut table = KvTable::put(&client);
-    for g in 1..GROUPS {
+    (0..GROUP_COUNT).for_each(|g| service.kill(g, labrt::rng().below(SERVERS as u64) as usize));
+    let mut table = ExpectedValues::populate(&client);
+    for g in 1..GROUP_COUNT {
         service.join(g);
         sleep(ms(1000));
-        table.check_and_put(&client);
+        table.check_and_overwrite(&client);
     }
-    for g in 0..GROUPS - 1 {
+    for g in 0..GROUP_COUNT - 1 {
         service.leave(g);
         sleep(ms(2000));
         (0..SERVERS).for_each(|i| service.kill(g, i));
-        table.check_and_put(&client);
+        table.check_and_overwrite(&client);
     }
 }
 
@@ -174,23 +171,24 @@ pub fn concurrent_hashes<N: Node, C: Clerk>(
     concurrent_with(service, false, Write::PutHash(hashes));
 }
 
-/// Runs [`concurrent`] with the write of any year.
+/// Runs [`concurrent`] with the given write operation.
 pub fn concurrent_with<N: Node, C: Clerk>(
     service: &Service<N, C>,
     reliable: bool,
     write: Write<C>,
 ) {
-    (0..GROUPS).for_each(|g| service.join(g));
-    let write = write.writer(service);
+    (0..GROUP_COUNT).for_each(|g| service.join(g));
+    let write = write.into_fn(service);
     service.groups().iter().for_each(|group: &Cluster<N>| group.set_servers_reliable(reliable));
-    let admins: Vec<_> = (0..=SHARDS).map(|_| service.admin()).collect();
+    let admins: Vec<_> = (0..=SHARD_COUNT).map(|_| service.admin()).collect();
     service.clerks().spawn_clients_and_wait(admins.len(), move |i, client| {
         // The keys "0" to "10" cover every shard.
         let (key, mut value) = (i.to_string(), String::new());
         for _ in 0..3 {
             write(client, &key, &randstring(5), &mut value);
             client.check(&key, &value);
-            let (shard, g) = (labrt::rng().below(SHARDS as u64), labrt::rng().below(GROUPS as u64));
+            let (shard, g) =
+                (labrt::rng().below(SHARD_COUNT as u64), labrt::rng().below(GROUP_COUNT as u64));
             admins[i].move_shard(shard as usize, gid(g as usize));
             sleep(ms(labrt::rng().below(30)));
         }

@@ -4,7 +4,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 
 use super::Service;
-use super::config_changes::SHARDS;
+use super::config_changes::SHARD_COUNT;
 use crate::clients::cast::{BUSY, Cast, keep_busy, reader_of};
 use crate::faults::Walk;
 use crate::kv::{Clerk, Client};
@@ -14,8 +14,7 @@ use crate::{Helper, Node, ms, randstring};
 /// How long the workload waits for a handover before it continues anyway.
 const HANDOVER_TIME: Duration = ms(400);
 
-/// How many clients use the shard.
-const CLIENTS: usize = 4;
+const CLIENT_COUNT: usize = 4;
 
 /// Appends during a whole handover, so that the old group executes a write just before its end.
 fn keep_appending<C: Clerk>(client: &Client<C>) {
@@ -36,9 +35,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// If a client gets no reply in the end.
     #[track_caller]
     pub fn sweep_handover(&self, walk: &Walk<'_>, runs: u64, afterwards: impl FnOnce()) {
-        let shard = usize::from(BUSY.as_bytes()[0]) % SHARDS as usize;
+        let shard = usize::from(BUSY.as_bytes()[0]) % SHARD_COUNT as usize;
         self.join(0);
-        let mut cast = Cast::new(&self.clerks, CLIENTS);
+        let mut cast = Cast::new(&self.clerks, CLIENT_COUNT);
         // The test's own thread calls the shard master, which no injected fault can delay.
         self.join(1);
         let mut readers = Vec::new();
@@ -48,7 +47,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
                 self.admin().move_shard(shard, gid(owner));
                 // A new clerk knows only the new owner, so its reply proves the handover.
                 readers.extend(self.clerks.spawn_clients(1, move |_, client| {
-                    client.record_as(CLIENTS + owner);
+                    client.record_as(CLIENT_COUNT + owner);
                     client.get(BUSY);
                 }));
                 cast.start(self.clerks.all(), keep_appending);
