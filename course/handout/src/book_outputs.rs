@@ -19,13 +19,13 @@ const ELLIPSIS: &str = "...\n";
 type TestsByBinary = BTreeMap<(String, String), Vec<String>>;
 
 /// The tests that a command selects in one test binary.
-struct Selection<'a> {
+struct SelectedTests<'a> {
     passed: Vec<&'a str>,
     ignored: usize,
 }
 
 /// Rewrites the outputs in the Markdown files under `book`.
-pub(crate) fn adapt(items: &mut [Item], book: &Path) {
+pub(crate) fn rewrite_outputs(items: &mut [Item], book: &Path) {
     let mut binaries = TestsByBinary::new();
     for item in items.iter() {
         let path = links::to_slash(&item.path);
@@ -45,7 +45,7 @@ fn adapt_page(text: &str, binaries: &TestsByBinary) -> String {
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let mut page = String::new();
     for block in lines.chunk_by(|_, next| !next.starts_with("$ ") && !next.starts_with("```")) {
-        let mut selections = select(block[0], binaries);
+        let mut selections = selected_tests(block[0], binaries);
         let mut outputs = String::new();
         // A leading ellipsis may hide whole binaries, so match from the end.
         for output in block[1..].split_inclusive(|line| line.starts_with(RESULT_PREFIX)).rev() {
@@ -53,7 +53,7 @@ fn adapt_page(text: &str, binaries: &TestsByBinary) -> String {
                 && result.starts_with(RESULT_PREFIX)
                 && let Some(selection) = selections.pop()
             {
-                outputs.insert_str(0, &selection.output(lines));
+                outputs.insert_str(0, &selection.format_output(lines));
             } else {
                 outputs.insert_str(0, &output.concat());
             }
@@ -65,7 +65,7 @@ fn adapt_page(text: &str, binaries: &TestsByBinary) -> String {
 }
 
 /// Returns the tests that a `cargo test` line selects, in the order that Cargo runs the binaries.
-fn select<'a>(command: &str, binaries: &'a TestsByBinary) -> Vec<Selection<'a>> {
+fn selected_tests<'a>(command: &str, binaries: &'a TestsByBinary) -> Vec<SelectedTests<'a>> {
     let Some((_, arguments)) = command.split_once(" cargo test ") else { return Vec::new() };
     let mut package = None;
     let mut binary = None;
@@ -95,15 +95,15 @@ fn select<'a>(command: &str, binaries: &'a TestsByBinary) -> Vec<Selection<'a>> 
             passed.retain(|test| !is_of_other_years(test));
         }
         if count > 0 {
-            selections.push(Selection { ignored: count - passed.len(), passed });
+            selections.push(SelectedTests { ignored: count - passed.len(), passed });
         }
     }
     selections
 }
 
-impl Selection<'_> {
+impl SelectedTests<'_> {
     /// Returns a test binary's output. `lines` are those before its result line.
-    fn output(&self, mut lines: &[&str]) -> String {
+    fn format_output(&self, mut lines: &[&str]) -> String {
         let passed = self.passed.len();
         let ignored = self.ignored;
         let mut text = String::new();

@@ -16,8 +16,7 @@ pub const HIDDEN: &str = "course/hidden";
 /// The name prefix of modules with hidden tests.
 pub const HIDDEN_MODULE: &str = "hidden_";
 
-/// The file with the crates that the instructor allows.
-const CRATES_FILE: &str = "course/crates.toml";
+const CRATES_TOML: &str = "course/crates.toml";
 
 /// The manifest of a temporary package, used to check that Cargo can resolve a dependency.
 const PROBE_MANIFEST: &str = "\
@@ -29,26 +28,26 @@ lib.path = 'lib.rs'
 
 /// Returns the crates that every lab may use in addition to those of its skeleton.
 pub(crate) fn allowed_crates(kit: &Path) -> Result<Table, String> {
-    let path = kit.join(CRATES_FILE);
+    let path = kit.join(CRATES_TOML);
     if !path.exists() {
         return Ok(Table::new());
     }
     let text = checkout::read_text(&path)?;
-    let mut file = manifest::parse(Path::new(CRATES_FILE), &text)?;
+    let mut file = manifest::parse(Path::new(CRATES_TOML), &text)?;
     let crates = file.remove("dependencies").map(TomlItem::into_table);
     let mut crates = match (crates, file.iter().next()) {
         (None, None) => Table::new(),
         (Some(Ok(crates)), None) => crates,
-        _ => return Err(format!("{CRATES_FILE} must have only the table [dependencies]")),
+        _ => return Err(format!("{CRATES_TOML} must have only the table [dependencies]")),
     };
     for (key, source) in &crates {
         if let Some(problem) = rejection_reason(kit, key, source)? {
-            return Err(format!("{CRATES_FILE}:{}: `{key}` {problem}", line_number(&text, key)));
+            return Err(format!("{CRATES_TOML}:{}: `{key}` {problem}", line_number(&text, key)));
         }
     }
     // Every lab has the facades under these names.
     crates.retain(|key, _| !facades::is_facade(key));
-    if let Some(source) = crates.get_mut(debug_lines::LOG) {
+    if let Some(source) = crates.get_mut(debug_lines::LOG_CRATE) {
         debug_lines::prefer_facade(kit, source)?;
     }
     Ok(crates)
@@ -63,17 +62,17 @@ fn line_number(text: &str, key: &str) -> usize {
     text[..start().unwrap_or_default()].matches('\n').count() + 1
 }
 
-/// Returns why the labs cannot have a dependency.
+/// Returns why the labs cannot use a dependency, or `None` if they can.
 fn rejection_reason(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<String>, String> {
     if facades::is_facade(key) {
-        let Some(mismatch) = facades::mismatch(kit, key, source)? else { return Ok(None) };
+        let Some(mismatch) = facades::incompatibility(kit, key, source)? else { return Ok(None) };
         return Ok(Some(format!(
             "asks for {}, but every lab now has the simulator's {key}: remove the line when the \
              students' code and your other crates fit that one; until then, keep your earlier kit",
             printing::escaped(&mismatch)
         )));
     }
-    if let Some(name) = facades::real_crate(key, source) {
+    if let Some(name) = facades::bypassed_facade(key, source) {
         return Ok(Some(format!(
             "is the real crate {name}, which the simulator does not control: remove it, because \
              every lab has a {name} for the simulator"
@@ -142,7 +141,7 @@ mod tests {
         let secret = format!("fn {}_2A() {{}}", "s3cret");
         write("course/hidden/raft/more.rs".as_ref(), secret.as_bytes());
         write(
-            CRATES_FILE.as_ref(),
+            CRATES_TOML.as_ref(),
             b"[dependencies]\nitertools = '0.14'\nrand = '0.10.1'\nlazy-static = '1'",
         );
         git::create(kit, "The kit").unwrap();
@@ -186,7 +185,7 @@ mod tests {
                 "`rand` asks for the feature `serde`",
             ),
         ] {
-            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{line}").as_bytes());
+            write(CRATES_TOML.as_ref(), format!("[dependencies]\n{line}").as_bytes());
             let error = allowed_crates(kit).unwrap_err();
             assert!(error.starts_with(&format!("course/crates.toml:2: {cause}")), "{error}");
         }
@@ -196,22 +195,22 @@ mod tests {
             ("log = { version = '0.4', features = ['kv_std'] }", "'0.4', features = ['kv_s", false),
             ("log = { workspace = true, features = ['kv_std'] }", "true, features = ['kv_s", false),
         ] {
-            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{line}").as_bytes());
+            write(CRATES_TOML.as_ref(), format!("[dependencies]\n{line}").as_bytes());
             let items = handout.items(kit).unwrap();
             assert_eq!(grep(&items, in_lab), "kit/originals/raft.toml raft/Cargo.toml", "{line}");
             let facade = grep(&items, "\nlog = { package = \"labstd-log\"");
             assert_eq!(facade == "Cargo.toml", has_facade, "{line}");
         }
         for other_name in ["dice = { package = 'rand' }", "real-rand.workspace = true"] {
-            write(CRATES_FILE.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
+            write(CRATES_TOML.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
             let error = handout.items(kit).unwrap_err();
             assert!(error.contains("` is the real crate rand, "), "{error}");
         }
     }
 
-    /// No case makes Cargo ask a registry.
+    /// None of these cases makes Cargo contact a registry.
     #[test]
-    fn a_crate_that_cannot_work_is_named_with_its_line() {
+    fn unusable_crate_is_reported_with_its_line() {
         let kit = tempfile::tempdir().unwrap();
         let write = |name: &str, text: &str| {
             checkout::write(&kit.path().join(name), text.as_bytes(), false).unwrap();
@@ -232,7 +231,7 @@ mod tests {
             ("strsim: 0.11", "key"),
         ] {
             write(
-                CRATES_FILE,
+                CRATES_TOML,
                 &format!("# Ours\r\n[dependencies]\r\nlibc.workspace = true\r\n{line}"),
             );
             let error = allowed_crates(kit.path()).unwrap_err();
@@ -240,7 +239,7 @@ mod tests {
             assert!(error.contains(cause) && !error.contains('\n'), "{line}: {error}");
         }
         let utf16 = "[dependencies]\r\nmine.path = 'a'".encode_utf16().flat_map(u16::to_le_bytes);
-        fs::write(kit.path().join(CRATES_FILE), Vec::from_iter(utf16)).unwrap();
+        fs::write(kit.path().join(CRATES_TOML), Vec::from_iter(utf16)).unwrap();
         assert!(allowed_crates(kit.path()).unwrap_err().starts_with("course/crates.toml:2: "));
     }
 }

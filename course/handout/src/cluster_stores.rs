@@ -9,7 +9,7 @@ use crate::lab_selection::Handout;
 use crate::manifest;
 
 /// The folder of the package in a workspace.
-pub(crate) const FOLDER: &str = "kit/stores";
+pub(crate) const PACKAGE_DIR: &str = "kit/stores";
 
 /// Returns whether a workspace has the package.
 pub(crate) fn is_included(handout: &Handout) -> bool {
@@ -20,7 +20,7 @@ pub(crate) fn is_included(handout: &Handout) -> bool {
 pub(crate) fn has_file(handout: &Handout, path: &[&str]) -> bool {
     match path {
         ["Cargo.toml"] => is_included(handout),
-        ["src", name] => name.strip_suffix(".rs").is_some_and(|lab| handout.has(lab)),
+        ["src", name] => name.strip_suffix(".rs").is_some_and(|lab| handout.has_lab(lab)),
         _ => false,
     }
 }
@@ -30,7 +30,7 @@ pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<
     if path.ends_with("Cargo.toml") {
         let mut kit = manifest::parse(path, &text)?;
         kit.retain(|table, _| !["dev-dependencies", "test", "bench"].contains(&table));
-        let stays = |name: &str| Lab::of(name).is_none() || handout.has(name);
+        let stays = |name: &str| Lab::of(name).is_none() || handout.has_lab(name);
         for table in ["features", "dependencies"] {
             kit[table].as_table_mut().into_iter().for_each(|it| it.retain(|name, _| stays(name)));
         }
@@ -40,7 +40,7 @@ pub(crate) fn adapt(handout: &Handout, path: &Path, mut text: String) -> Result<
         for lab in &handout.labs {
             let source = kit["dependencies"].as_table_mut().and_then(|it| it.get_mut(lab.package));
             if let Some(source) = source {
-                *source = manifest::from_workspace();
+                *source = manifest::inherited_dependency();
                 source["optional"] = value(true);
             }
         }

@@ -6,8 +6,7 @@ use std::sync::LazyLock;
 
 use toml_edit::{DocumentMut, Item};
 
-/// The year whose tags the tests in this repository have, except the tests of packages
-/// that this year does not have.
+/// The year whose part tags this repository's test names use, except in labs that it did not have.
 pub const USUAL_YEAR: u16 = 2023;
 
 /// The folders of this repository with the labs that only the first and the last years
@@ -46,7 +45,7 @@ pub struct Edition {
     pub handouts: Option<&'static str>,
     /// The parts in the order of the course, with those of the extra labs.
     pub parts: Vec<Part>,
-    /// Tests that help with a part, although the course did not have them yet.
+    /// Tests from later years that help with a part.
     pub helpers: Vec<Part>,
 }
 
@@ -73,7 +72,7 @@ pub struct Lab {
     pub has_store: bool,
     /// Whether the releases without labstd handed out a solution with more public items.
     pub had_other_solution: bool,
-    /// The words of the parts whose tests run in real time with both clocks.
+    /// The suffixes of the parts whose tests always run in real time.
     pub real_time: Vec<&'static str>,
     /// The tests in the order of the course's shell script, each with its title there.
     pub script: Vec<(&'static str, &'static str)>,
@@ -82,14 +81,14 @@ pub struct Lab {
     /// The torture tests that need one of the lab's optional challenges.
     pub optional: Vec<&'static str>,
     chapters: Vec<(&'static str, &'static str)>,
-    /// The words of parts, each with the torture tests that need no later part.
-    torture: Vec<(&'static str, Vec<&'static str>)>,
-    view: Vec<(&'static str, &'static str)>,
+    /// For each part's suffix, the torture tests that need no later part.
+    torture_tests: Vec<(&'static str, Vec<&'static str>)>,
+    view_additions: Vec<(&'static str, &'static str)>,
     /// The term replacements for each range of years.
-    pub(crate) words: Vec<(&'static str, Vec<(&'static str, &'static str)>)>,
+    pub(crate) term_renames: Vec<(&'static str, Vec<(&'static str, &'static str)>)>,
     /// The reference solution's files that students get, for each range of years.
-    pub(crate) given: Vec<(&'static str, Vec<&'static str>)>,
-    lists: Vec<(&'static str, Vec<Entry>)>,
+    pub(crate) provided_files: Vec<(&'static str, Vec<&'static str>)>,
+    test_lists: Vec<(&'static str, Vec<Entry>)>,
 }
 
 /// The measured cost of one run of a test in Go.
@@ -164,7 +163,7 @@ impl Part {
 
     /// Returns the name of the part's chapter in `book/src/labs`, without `.md`.
     pub fn chapter(&self) -> &'static str {
-        find(&self.lab.chapters, self.word).copied().unwrap_or(self.lab.package)
+        lookup(&self.lab.chapters, self.word).copied().unwrap_or(self.lab.package)
     }
 
     /// Returns whether the course gave credit for one of the part's tests.
@@ -176,18 +175,22 @@ impl Part {
     /// Returns whether a torture test of the lab needs this part, or a later one.
     #[doc(hidden)]
     pub fn is_needed_by(&self, test: &str) -> bool {
-        !self.lab.torture.iter().any(|(word, tests)| *word < self.word && tests.contains(&test))
+        !self
+            .lab
+            .torture_tests
+            .iter()
+            .any(|(word, tests)| *word < self.word && tests.contains(&test))
     }
 
     /// Returns what the part adds to the state view.
     #[doc(hidden)]
     pub fn view(&self) -> Option<&'static str> {
-        find(&self.lab.view, self.word).copied()
+        lookup(&self.lab.view_additions, self.word).copied()
     }
 
     /// Returns the points of one of the part's tests.
     pub fn points(&self, test: &Entry) -> f64 {
-        let points = [leaf(test.name), self.word].map(|row| find(&self.lab.points, row));
+        let points = [leaf(test.name), self.word].map(|row| lookup(&self.lab.points, row));
         points.into_iter().flatten().find(|_| test.has_credit).copied().unwrap_or(0.0)
     }
 }
@@ -205,12 +208,12 @@ impl Lab {
 
     /// Returns the tests of all years. A test may appear several times.
     pub fn tests(&self) -> impl Iterator<Item = &Entry> {
-        self.lists.iter().flat_map(|(_, tests)| tests)
+        self.test_lists.iter().flat_map(|(_, tests)| tests)
     }
 
     /// Returns the tests of a list.
     pub fn list(&self, name: &str) -> Option<&[Entry]> {
-        find(&self.lists, name).map(Vec::as_slice)
+        lookup(&self.test_lists, name).map(Vec::as_slice)
     }
 
     fn parse(package: &'static str, item: &'static Item) -> Result<Self, String> {
@@ -229,34 +232,36 @@ impl Lab {
             script: Vec::new(),
             in_go: Vec::new(),
             chapters: Vec::new(),
-            torture: Vec::new(),
+            torture_tests: Vec::new(),
             optional: Vec::new(),
-            view: Vec::new(),
-            words: Vec::new(),
-            given: Vec::new(),
-            lists: Vec::new(),
+            view_additions: Vec::new(),
+            term_renames: Vec::new(),
+            provided_files: Vec::new(),
+            test_lists: Vec::new(),
         };
         parse_table(item, |key, item| {
             match key {
-                "title" => lab.title = text(item)?,
-                "builds_on" => lab.builds_on = strings(item)?.leak(),
-                "aliases" => lab.aliases = strings(item)?,
-                "extra" => lab.is_extra = flag(item)?,
-                "processes" => lab.has_processes = flag(item)?,
-                "store" => lab.has_store = flag(item)?,
-                "had_other_solution" => lab.had_other_solution = flag(item)?,
-                "real_time" => lab.real_time = strings(item)?,
+                "title" => lab.title = parse_string(item)?,
+                "builds_on" => lab.builds_on = parse_strings(item)?.leak(),
+                "aliases" => lab.aliases = parse_strings(item)?,
+                "extra" => lab.is_extra = parse_bool(item)?,
+                "processes" => lab.has_processes = parse_bool(item)?,
+                "store" => lab.has_store = parse_bool(item)?,
+                "had_other_solution" => lab.had_other_solution = parse_bool(item)?,
+                "real_time" => lab.real_time = parse_strings(item)?,
                 "script" => lab.script = string_pairs(item)?,
-                "in_go" => lab.in_go = parse_table(item, |_, item| in_go(item))?,
-                "points" => lab.points = parse_table(item, |_, item| Ok(number(item)?.into()))?,
+                "in_go" => lab.in_go = parse_table(item, |_, item| parse_go_cost(item))?,
+                "points" => lab.points = parse_table(item, |_, item| Ok(parse_u16(item)?.into()))?,
                 "go_names" => lab.go_names = string_pairs(item)?,
                 "chapters" => lab.chapters = string_pairs(item)?,
-                "optional" => lab.optional = strings(item)?,
-                "torture" => lab.torture = parse_table(item, |_, item| strings(item))?,
-                "view" => lab.view = string_pairs(item)?,
-                "words" => lab.words = parse_table(item, |_, item| string_pairs(item))?,
-                "given" => lab.given = parse_table(item, |_, item| strings(item))?,
-                "lists" => _ = parse_table(item, |name, item| lab.add_list(name, &strings(item)?))?,
+                "optional" => lab.optional = parse_strings(item)?,
+                "torture" => lab.torture_tests = parse_table(item, |_, item| parse_strings(item))?,
+                "view" => lab.view_additions = string_pairs(item)?,
+                "words" => lab.term_renames = parse_table(item, |_, item| string_pairs(item))?,
+                "given" => lab.provided_files = parse_table(item, |_, item| parse_strings(item))?,
+                "lists" => {
+                    _ = parse_table(item, |name, item| lab.add_list(name, &parse_strings(item)?))?;
+                }
                 _ => return Err("unknown key".to_owned()),
             }
             Ok(())
@@ -283,12 +288,12 @@ impl Lab {
                 return Err(format!("{item} is neither a test nor an earlier list"));
             }
         }
-        self.lists.push((name, tests));
+        self.test_lists.push((name, tests));
         Ok(())
     }
 
     /// Reads the parts that the lab has in a year.
-    fn parts(&'static self, item: &'static Item) -> Result<Vec<Part>, String> {
+    fn parse_parts(&'static self, item: &'static Item) -> Result<Vec<Part>, String> {
         let part = |(tag, list): (_, &'static str)| {
             let word = self.part_words().find(|word| list.split('-').next() == Some(word));
             let (word, tests) = word.zip(self.list(list)).ok_or_else(|| {
@@ -343,14 +348,14 @@ fn parse_edition(
 ) -> Result<Edition, String> {
     let (mut parts, mut helpers) = (Vec::new(), Vec::new());
     if let Some(like) = item.get("like") {
-        let like = earlier.iter().find(|edition| number(like) == Ok(edition.year));
+        let like = earlier.iter().find(|edition| parse_u16(like) == Ok(edition.year));
         let like = like.ok_or("like: expected an earlier year")?;
         (parts, helpers) = (like.parts.clone(), like.helpers.clone());
     }
     let replace = |parts: &mut Vec<Part>, package: &str, item| {
         let lab = labs.iter().find(|lab| lab.package == package).ok_or("there is no such lab")?;
         parts.retain(|part| part.lab.package != package);
-        parts.extend(lab.parts(item)?);
+        parts.extend(lab.parse_parts(item)?);
         Ok(())
     };
     parse_table(item, |key, item| match key {
@@ -369,7 +374,7 @@ fn parse_edition(
     Ok(Edition { year, handouts: Some(handouts), parts, helpers })
 }
 
-fn find<'a, T>(rows: &'a [(&str, T)], key: &str) -> Option<&'a T> {
+fn lookup<'a, T>(rows: &'a [(&str, T)], key: &str) -> Option<&'a T> {
     rows.iter().find(|(name, _)| *name == key).map(|(_, value)| value)
 }
 
@@ -384,29 +389,29 @@ fn parse_table<T>(
 }
 
 fn string_pairs(item: &'static Item) -> Result<Vec<(&'static str, &'static str)>, String> {
-    parse_table(item, |_, item| text(item))
+    parse_table(item, |_, item| parse_string(item))
 }
 
-fn text(item: &'static Item) -> Result<&'static str, String> {
+fn parse_string(item: &'static Item) -> Result<&'static str, String> {
     Ok(item.as_str().ok_or("expected a text")?)
 }
 
-fn strings(item: &'static Item) -> Result<Vec<&'static str>, String> {
+fn parse_strings(item: &'static Item) -> Result<Vec<&'static str>, String> {
     let list = item.as_array().and_then(|array| array.iter().map(|one| one.as_str()).collect());
     Ok(Option::ok_or(list, "expected a list of texts")?)
 }
 
-fn in_go(item: &Item) -> Result<InGo, String> {
+fn parse_go_cost(item: &Item) -> Result<InGo, String> {
     let seconds = item.get("seconds").and_then(Item::as_float).ok_or("seconds is missing")?;
-    let rpcs = number(item.get("rpcs").ok_or("rpcs is missing")?)?;
+    let rpcs = parse_u16(item.get("rpcs").ok_or("rpcs is missing")?)?;
     Ok(InGo { seconds, rpcs })
 }
 
-fn flag(item: &Item) -> Result<bool, String> {
+fn parse_bool(item: &Item) -> Result<bool, String> {
     Ok(item.as_bool().ok_or("expected true or false")?)
 }
 
-fn number(item: &Item) -> Result<u16, String> {
+fn parse_u16(item: &Item) -> Result<u16, String> {
     Ok(item.as_integer().and_then(|number| number.try_into().ok()).ok_or("expected a number")?)
 }
 
@@ -414,14 +419,15 @@ fn number(item: &Item) -> Result<u16, String> {
 mod tests {
     use super::*;
 
-    fn with_year(entry: &str) -> Result<Course, String> {
+    fn parse_with_extra_year(entry: &str) -> Result<Course, String> {
         Course::parse(&format!("{COURSE_TOML}\n[years.2040]\n{entry}"))
     }
 
     #[test]
-    fn a_new_year_is_one_entry() {
+    fn adding_a_year_needs_only_one_toml_entry() {
         let course =
-            with_year("handouts = 'x'\nlike = 2026\nraft = { 7A = '2A', 7B = '2C' }").unwrap();
+            parse_with_extra_year("handouts = 'x'\nlike = 2026\nraft = { 7A = '2A', 7B = '2C' }")
+                .unwrap();
         let new = course.editions.last().unwrap();
         let packages: Vec<_> = new.labs().map(|lab| lab.package).collect();
         assert_eq!(packages, ["mapreduce", "kvsrv1", "raft", "rsm", "kvraft1", "shardkv1"]);
@@ -431,7 +437,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_in_the_table_is_named() {
+    fn invalid_course_toml_is_reported() {
         for (entry, error) in [
             ("like = 2019", "2040: like: expected an earlier year"),
             ("like = 2026", "2040: handouts is missing"),
@@ -443,13 +449,13 @@ mod tests {
             ("[labs.new]\nin_go.a_1.seconds = 0.5", "new: in_go: a_1: rpcs is missing"),
             ("[labs.new]\ntitel = ''", "new: titel: unknown key"),
         ] {
-            let message = with_year(entry).map(drop).unwrap_err();
+            let message = parse_with_extra_year(entry).map(drop).unwrap_err();
             assert!(message.starts_with(error), "{message}");
         }
     }
 
     #[test]
-    fn the_table_names_torture_tests_that_exist() {
+    fn listed_torture_tests_exist() {
         let kit = crate::kit().unwrap();
         for lab in COURSE.labs {
             let mut tests = Vec::new();
@@ -458,10 +464,10 @@ mod tests {
                     &kit.join(folder).join(lab.package).join("tests"),
                 ));
             }
-            for (word, _) in &lab.torture {
+            for (word, _) in &lab.torture_tests {
                 assert!(lab.part_words().any(|known| known == *word), "{word}");
             }
-            for name in lab.torture.iter().flat_map(|(_, names)| names).chain(&lab.optional) {
+            for name in lab.torture_tests.iter().flat_map(|(_, names)| names).chain(&lab.optional) {
                 assert!(tests.iter().any(|test| leaf(test) == *name), "{}: {name}", lab.package);
             }
         }

@@ -11,7 +11,7 @@ use crate::item::Item;
 use crate::{facades, manifest};
 
 /// The key of the dependency, and the subfolder of its facade.
-pub(crate) const LOG: &str = "log";
+pub(crate) const LOG_CRATE: &str = "log";
 
 pub(crate) const PRINT_FEATURE: &str = "print";
 
@@ -19,7 +19,7 @@ pub(crate) const PRINT_FEATURE: &str = "print";
 const PRINT_MACROS: [&str; 4] = ["print", "println", "eprint", "eprintln"];
 
 pub(crate) fn has_log_facade(workspace: &Path) -> bool {
-    facades::dependency_setting(workspace, LOG, "package").as_str() == Some("labstd-log")
+    facades::dependency_setting(workspace, LOG_CRATE, "package").as_str() == Some("labstd-log")
 }
 
 /// Returns whether a file imports a print macro from std or its prelude, by name or by glob. With
@@ -35,8 +35,8 @@ pub fn rules_out_print(path: &Path, contents: &[u8]) -> bool {
         with_macros.extend(preludes.map(str::to_owned));
     }
     let mut imported_from = Vec::new();
-    // Each group comes with the module before it, as in `std::{..}`. The compiler reports a file
-    // that has no valid tokens.
+    // Each group is paired with its parent module, as in `std::{..}`. A file that fails to tokenize
+    // is left for the compiler to report.
     let mut groups = vec![(None, text.parse::<TokenStream>().unwrap_or_default())];
     while let Some((parent, tokens)) = groups.pop() {
         let mut module: Option<String> = parent.clone();
@@ -80,21 +80,23 @@ pub fn remove_print(items: &mut [Item]) -> Result<(), String> {
 
 /// Returns whether a file is a manifest that asks for the real `log`, or for a feature that the
 /// facade lacks. Cargo rejects a package in which the name has two sources.
-pub(crate) fn rules_out_log(kit: &Path, path: &Path, contents: &[u8]) -> Result<bool, String> {
+pub(crate) fn needs_real_log(kit: &Path, path: &Path, contents: &[u8]) -> Result<bool, String> {
     if !path.ends_with("Cargo.toml") {
         return Ok(false);
     }
     // Cargo reports an invalid manifest.
     let file: DocumentMut = String::from_utf8_lossy(contents).parse().unwrap_or_default();
-    for (_, source) in manifest::dependencies(&file).filter(|(key, _)| *key == LOG) {
-        if source.get("workspace").is_none() || facades::mismatch(kit, LOG, source)?.is_some() {
+    for (_, source) in manifest::dependencies(&file).filter(|(key, _)| *key == LOG_CRATE) {
+        if source.get("workspace").is_none()
+            || facades::incompatibility(kit, LOG_CRATE, source)?.is_some()
+        {
             return Ok(true);
         }
     }
     let features = manifest::entries(file.get("features")).filter_map(|(_, list)| list.as_array());
     for enabled in features.flatten().filter_map(|enabled| enabled.as_str()) {
         if let Some(("log" | "log?", feature)) = enabled.split_once('/')
-            && !facades::has_feature(kit, LOG, feature)?
+            && !facades::has_feature(kit, LOG_CRATE, feature)?
         {
             return Ok(true);
         }
@@ -103,13 +105,13 @@ pub(crate) fn rules_out_log(kit: &Path, path: &Path, contents: &[u8]) -> Result<
 }
 
 /// Makes `log.workspace = true` mean the real crate in a handout.
-pub(crate) fn remove_log(items: &mut [Item]) -> Result<(), String> {
-    facades::edit_dependencies(items, |all| all[LOG] = all["real-log"].clone())
+pub(crate) fn use_real_log(items: &mut [Item]) -> Result<(), String> {
+    facades::edit_dependencies(items, |all| all[LOG_CRATE] = all["real-log"].clone())
 }
 
 /// Redirects an instructor's `log` dependency to the facade, if its version and features allow it.
 pub(crate) fn prefer_facade(kit: &Path, source: &mut TomlItem) -> Result<(), String> {
-    if facades::mismatch(kit, LOG, source)?.is_none() {
+    if facades::incompatibility(kit, LOG_CRATE, source)?.is_none() {
         let mut line = InlineTable::from_iter([("workspace", true)]);
         line.extend(source.get("features").and_then(TomlItem::as_value).map(|it| ("features", it)));
         *source = value(line);

@@ -93,7 +93,7 @@ impl Edition {
         names.iter().map(solved).collect()
     }
 
-    /// Returns the lab of this year that has a name, here or in the course.
+    /// Looks up one of this year's labs by its package name or MIT's name for it.
     pub fn lab(&self, name: &str) -> Result<&'static Lab, String> {
         let mut by_alias = self.labs().filter(|lab| lab.aliases.contains(&name));
         self.lab_in(name).or_else(|| by_alias.next()).ok_or_else(|| {
@@ -114,8 +114,10 @@ impl Edition {
 
     /// Replaces a lab's terms in a text with this year's, even inside longer names.
     pub fn with_words(&self, lab: &Lab, text: &str) -> String {
-        let applicable =
-            lab.words.iter().filter(|(years, _)| includes_year(years, self.year) == Some(true));
+        let applicable = lab
+            .term_renames
+            .iter()
+            .filter(|(years, _)| includes_year(years, self.year) == Some(true));
         let pairs = applicable.flat_map(|(_, pairs)| pairs);
         pairs.fold(text.to_owned(), |text, (ours, theirs)| text.replace(ours, theirs))
     }
@@ -140,7 +142,7 @@ impl Edition {
         format!("{first}_{OTHER}")
     }
 
-    /// Returns whether a test of the table has this name or path in a workspace of this year.
+    /// Returns whether `path` is this year's name for a test in `course.toml`.
     pub fn is_called(&self, lab: &Lab, test: &Entry, path: &str) -> bool {
         let name = leaf(path);
         // A student's own test may be a modified copy of a course test.
@@ -192,7 +194,7 @@ mod tests {
         );
     }
 
-    /// The numbers are those of the Go tests in the course's trees.
+    /// The expected counts come from MIT's Go sources.
     #[test]
     fn a_year_has_as_many_tests_as_the_course_had() {
         let count = |year, labs: &[char]| -> usize {
@@ -205,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lab_brings_the_labs_below_it() {
+    fn choosing_a_lab_includes_its_dependencies() {
         let names = |year, lab: &str| -> Vec<_> {
             edition(year).choose(&[lab.to_owned()]).unwrap().iter().map(|lab| lab.package).collect()
         };
@@ -218,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lab_has_the_names_of_the_course() {
+    fn labs_are_found_by_their_mit_names() {
         for (year, name, package) in [
             (2026, "raft1", "raft"),
             (2026, "rsm1", "rsm"),

@@ -6,14 +6,14 @@ use std::path::Path;
 
 use toml_edit::{Array, DocumentMut, Item as TomlItem, Table, value};
 
-use crate::debug_lines::{LOG, PRINT_FEATURE};
+use crate::debug_lines::{LOG_CRATE, PRINT_FEATURE};
 use crate::item::Item;
 use crate::manifest;
 
 /// The folder of labstd in a workspace.
-pub(crate) const FOLDER: &str = "kit/labstd";
+pub(crate) const LABSTD_DIR: &str = "kit/labstd";
 
-/// The facades that a lab must use, each in a subfolder of that name. [`LOG`] is optional.
+/// The facades that a lab must use, each in a subfolder of that name. [`LOG_CRATE`] is optional.
 pub(crate) const REQUIRED_FACADES: [&str; 4] =
     ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
@@ -25,7 +25,7 @@ const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
 
 /// Returns the names of all crates that have a facade.
 pub(crate) fn crate_names() -> impl Iterator<Item = &'static str> {
-    REQUIRED_FACADES.into_iter().chain([LOG])
+    REQUIRED_FACADES.into_iter().chain([LOG_CRATE])
 }
 
 pub(crate) fn is_facade(key: &str) -> bool {
@@ -38,7 +38,7 @@ pub fn has_line(root: &str) -> bool {
 }
 
 /// Links the tester into the unit tests of the lab with this `lib.rs`.
-pub(crate) fn with_tester(root: &str) -> String {
+pub(crate) fn with_tester_import(root: &str) -> String {
     let labstd = "\nextern crate labstd as std;\n";
     let tester = "\n// Keeps `cargo test` from saying \"ok\" if no unit test has run.\n\
                   #[cfg(test)]\nextern crate tester as _;\n";
@@ -46,7 +46,11 @@ pub(crate) fn with_tester(root: &str) -> String {
 }
 
 /// Describes the feature or version that a dependency requires but its facade does not provide.
-pub(crate) fn mismatch(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<String>, String> {
+pub(crate) fn incompatibility(
+    kit: &Path,
+    key: &str,
+    source: &TomlItem,
+) -> Result<Option<String>, String> {
     let Some(name) = crate_names().find(|name| manifest::is_same_name(name, key)) else {
         return Ok(None);
     };
@@ -66,9 +70,8 @@ pub(crate) fn mismatch(kit: &Path, key: &str, source: &TomlItem) -> Result<Optio
     Ok((!fits).then(|| format!("a version other than {ours}")))
 }
 
-/// Returns whether the facade of a crate has a feature.
 pub(crate) fn has_feature(kit: &Path, name: &str, feature: &str) -> Result<bool, String> {
-    let facade = manifest::read(&kit.join(FOLDER).join(name).join("Cargo.toml"))?;
+    let facade = manifest::read(&kit.join(LABSTD_DIR).join(name).join("Cargo.toml"))?;
     Ok(facade.get("features").and_then(|all| all.get(feature)).is_some())
 }
 
@@ -82,7 +85,7 @@ fn semver_prefix(source: &TomlItem) -> Option<String> {
 
 /// Also lists each facade in the workspace's dependencies with `-` and `_` swapped. Otherwise
 /// `cargo add crossbeam_channel` would replace the facade with the real crate.
-pub(crate) fn add_other_spellings(dependencies: &mut Table) {
+pub(crate) fn add_hyphen_aliases(dependencies: &mut Table) {
     for name in REQUIRED_FACADES {
         let Some(source) = dependencies.get(name).cloned() else { continue };
         for spelling in [name.replace('-', "_"), name.replace('_', "-")] {
@@ -101,10 +104,10 @@ pub(crate) fn add_features(dependencies: &mut Table) {
 
 /// Returns whether a workspace was handed out with the simulated atomics.
 pub(crate) fn has_atomics(workspace: &Path) -> bool {
-    is_enabled(workspace, ATOMICS_FEATURE)
+    has_labstd_feature(workspace, ATOMICS_FEATURE)
 }
 
-pub(crate) fn is_enabled(workspace: &Path, feature: &str) -> bool {
+pub(crate) fn has_labstd_feature(workspace: &Path, feature: &str) -> bool {
     let features = dependency_setting(workspace, "labstd", "features");
     features.as_array().into_iter().flatten().any(|it| it.as_str() == Some(feature))
 }
@@ -145,7 +148,7 @@ pub(crate) fn edit_dependencies(
 }
 
 /// Returns the name of the crate, if a dependency is a real crate that has a facade.
-pub(crate) fn real_crate(key: &str, source: &TomlItem) -> Option<&'static str> {
+pub(crate) fn bypassed_facade(key: &str, source: &TomlItem) -> Option<&'static str> {
     let package = match source.get("workspace") {
         Some(_) => key.strip_prefix("real-")?,
         None => source.get("package").and_then(TomlItem::as_str).unwrap_or(key),
@@ -159,7 +162,7 @@ pub fn bypassed(workspace: &Path, lab: &str) -> Vec<String> {
     let file: DocumentMut =
         manifest::read(&workspace.join(lab).join("Cargo.toml")).unwrap_or_default();
     let message = |(key, source)| {
-        let name = real_crate(key, source)?;
+        let name = bypassed_facade(key, source)?;
         Some(format!(
             "{lab}/Cargo.toml has the real crate {name}, which the simulator does not control and \
              the grader does not use: replace `{key}` there with `{name}.workspace = true`"

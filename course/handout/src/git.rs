@@ -12,13 +12,12 @@ use crate::{checkout, failed};
 /// Git sets these for hooks. If inherited, they would point our commands at a different repository.
 const HOOK_ENV_VARS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
 
-/// The author of a workspace's first commit.
-const EMAIL: &str = "labs@localhost";
+const AUTHOR_EMAIL: &str = "labs@localhost";
 
 /// Returns a Git command that runs in a folder and ignores any enclosing repository. Otherwise the
 /// paths in a patch would be relative to that repository's root, and `git apply` would silently
 /// skip all files as being outside the folder.
-fn git<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
+fn git_command<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
     let mut command = Command::new("git");
     // Without this option, `git status` would write to the index.
     command.arg("--no-optional-locks").args(arguments).current_dir(folder).env("LC_ALL", "C");
@@ -34,7 +33,7 @@ pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, Strin
 where
     I: IntoIterator<Item: AsRef<OsStr>>,
 {
-    let mut command = git(folder, arguments);
+    let mut command = git_command(folder, arguments);
     let done = run_with_input(&mut command, input);
     let Output { status, stdout, stderr } =
         done.map_err(|error| format!("cannot run git: {error}"))?;
@@ -49,7 +48,7 @@ where
 
 /// Creates a repository, and commits all files of the folder with this message.
 pub fn create(folder: &Path, message: &str) -> Result<(), String> {
-    let author = ["-c", "user.name=labs", "-c", &format!("user.email={EMAIL}")];
+    let author = ["-c", "user.name=labs", "-c", &format!("user.email={AUTHOR_EMAIL}")];
     let commit = ["commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", message];
     run(folder, ["init", "--quiet"], "")?;
     run(folder, ["add", "--all"], "")?;
@@ -86,7 +85,7 @@ pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
 }
 
 /// Returns the untracked files of a working tree, or none if Git does not track the tree at all.
-pub(crate) fn untracked(root: &Path) -> Result<Vec<PathBuf>, String> {
+pub(crate) fn untracked_files(root: &Path) -> Result<Vec<PathBuf>, String> {
     if !root.join(".git").exists() || run(root, ["ls-files", "Cargo.toml"], "")?.is_empty() {
         return Ok(Vec::new());
     }
@@ -101,20 +100,20 @@ fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Returns Git's hash of a text.
-pub(crate) fn hash(folder: &Path, text: &[u8]) -> Result<String, String> {
+pub(crate) fn hash_object(folder: &Path, text: &[u8]) -> Result<String, String> {
     let hash = run(folder, ["hash-object", "--stdin"], &String::from_utf8_lossy(text))?;
     Ok(String::from_utf8_lossy(&hash).trim().to_owned())
 }
 
-/// Returns the hashes of the files in the commit that [`create`] has made with this message.
-/// Returns nothing if the history does not begin with that commit.
+/// Returns the file hashes of the root commit, if [`create`] made it with this message.
 pub(crate) fn first_commit_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
     let text = |arguments: &[&str]| {
         String::from_utf8_lossy(&run(folder, arguments, "").unwrap_or_default()).into_owned()
     };
-    let (first, end) =
-        (text(&["log", "--max-parents=0", "--format=%H %ce %s"]), format!(" {EMAIL} {message}"));
+    let (first, end) = (
+        text(&["log", "--max-parents=0", "--format=%H %ce %s"]),
+        format!(" {AUTHOR_EMAIL} {message}"),
+    );
     let Some(commit) = first.lines().find_map(|line| line.strip_suffix(&end)) else {
         return Vec::new();
     };

@@ -12,7 +12,7 @@ const THREE_ARG_ALIAS: &str = "use check_transfers as check_kept;";
 const TWO_ARG_ALIAS: &str = "use check_owners as check_kept;";
 
 /// Points `check_kept` in the new files at the function whose signature the workspace uses.
-pub(crate) fn keep_signature(workspace: &Path, items: &mut [Item]) {
+pub(crate) fn keep_old_signature(workspace: &Path, items: &mut [Item]) {
     for item in items.iter_mut().filter(|item| item.path.ends_with("harness.rs")) {
         let new = String::from_utf8_lossy(&item.contents);
         if !new.contains(THREE_ARG_ALIAS) {
@@ -29,7 +29,7 @@ pub(crate) fn keep_signature(workspace: &Path, items: &mut [Item]) {
     }
 }
 
-/// Returns the length of the list in parentheses after `check_kept`, if the code has one.
+/// Counts the arguments in a call or definition of `check_kept`, if the code has one.
 fn count_arguments(code: &str) -> Option<usize> {
     let mut groups: Vec<TokenStream> = vec![code.parse().ok()?];
     while let Some(tokens) = groups.pop() {

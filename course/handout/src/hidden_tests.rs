@@ -9,10 +9,10 @@ use crate::course::Lab;
 use crate::{checkout, failed, git, links};
 
 impl Handout {
-    /// Returns the files for students, and a line about the files that it has left out. A file
-    /// that is not in Git may be a secret test or a table of grades, so it stays in the kit.
+    /// Returns the students' files, and a note that lists omitted ones. Untracked files are
+    /// omitted, because they may be secret tests or grades.
     pub(crate) fn student_items(&self, kit: &Path) -> Result<(Vec<Item>, String), String> {
-        let (mut files, untracked) = (git::files(kit)?, git::untracked(kit)?);
+        let (mut files, untracked) = (git::files(kit)?, git::untracked_files(kit)?);
         files.retain(|file| !untracked.contains(file));
         let mut items = self.generate(kit, &files)?;
         crate::lints::allow_unused_dependencies(&mut items)?;

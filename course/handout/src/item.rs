@@ -9,7 +9,7 @@ use crate::checkout;
 pub struct Item {
     /// The path in the handout.
     pub path: PathBuf,
-    /// The bytes of the file, with the names of the year.
+    /// The contents, translated to the year's names.
     pub contents: Vec<u8>,
     /// Whether the file belongs to the student. An update changes it only if it is unedited.
     pub is_students: bool,
@@ -30,7 +30,7 @@ impl Item {
     }
 
     /// Returns whether a folder has this file with these contents.
-    pub(crate) fn is_in(&self, folder: &Path) -> bool {
+    pub(crate) fn matches_disk(&self, folder: &Path) -> bool {
         checkout::read(&folder.join(&self.path)).is_ok_and(|bytes| bytes == self.contents)
     }
 }

@@ -28,7 +28,7 @@ impl Handout {
         self.labs.iter().flat_map(|lab| self.edition.parts_of(lab))
     }
 
-    pub(crate) fn has(&self, package: &str) -> bool {
+    pub(crate) fn has_lab(&self, package: &str) -> bool {
         self.labs.iter().any(|lab| lab.package == package)
     }
 

@@ -87,8 +87,8 @@ use record::Record;
 
 const ERROR_STATUS: u8 = 2;
 
-/// Returns the top folder of the kit: the folder that `HANDOUT_KIT` names, the one from which
-/// these tools were built, or the one around the current folder.
+/// Returns the kit's root: `HANDOUT_KIT` if set, or else the checkout that built these tools or
+/// contains the current directory.
 ///
 /// # Errors
 ///
@@ -152,7 +152,7 @@ fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
         Ok(true) => {}
         Ok(false) => {
             let name = printing::escaped_name(folder).into_owned();
-            let other = if Record::is_in(folder) { ", or use --update" } else { "" };
+            let other = if Record::exists_in(folder) { ", or use --update" } else { "" };
             return Err(format!("{name} is not empty: choose a new folder{other}"));
         }
         Err(error) if error.kind() == ErrorKind::NotFound => {
@@ -175,7 +175,7 @@ fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
 /// Writes all files, and commits them to a new Git repository. Returns a note for the user.
 fn write_workspace(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
     let (mut items, note) = handout.student_items(kit)?;
-    settings::remove_services(kit, &mut items)?;
+    settings::remove_service_test_deps(kit, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
     prune_lockfile(folder);
     Record::new(handout, &items, folder)?.write(folder)?;

@@ -33,16 +33,16 @@ pub(crate) fn rewrite(text: &str, source: &Path, path_map: &PathMap) -> String {
         return text.to_owned();
     }
     if source != Path::new(SUMMARY) {
-        return relink(text, source, path_map);
+        return rewrite_targets(text, source, path_map);
     }
     // mdBook rejects a row without a link.
-    let rows = text.split_inclusive('\n').map(|row| relink(row, source, path_map));
+    let rows = text.split_inclusive('\n').map(|row| rewrite_targets(row, source, path_map));
     rows.filter(|row| !row.starts_with("- ") || row.contains("](")).collect()
 }
 
 /// Points each link to its target's new path. If the handout omits the target, the link becomes
 /// plain text that says where to find it.
-fn relink(text: &str, source: &Path, path_map: &PathMap) -> String {
+fn rewrite_targets(text: &str, source: &Path, path_map: &PathMap) -> String {
     let Some(Some(page)) = path_map.get(source) else { return text.to_owned() };
     let mut pieces = text.split("](");
     let mut adjusted = pieces.next().unwrap_or_default().to_owned();
@@ -51,7 +51,7 @@ fn relink(text: &str, source: &Path, path_map: &PathMap) -> String {
         let target = resolve(source, file);
         match (path_map.get(&target), adjusted.rfind('['), rest.split_once(')')) {
             (Some(Some(new_path)), ..) => {
-                adjusted += &format!("]({}{rest}", to_slash(&relative(page, new_path)));
+                adjusted += &format!("]({}{rest}", to_slash(&relative_path(page, new_path)));
             }
             (Some(None), Some(start), Some((_, after))) => {
                 adjusted.remove(start);
@@ -71,7 +71,7 @@ pub(crate) fn to_slash(path: &Path) -> String {
 }
 
 /// Returns the path from the page `from` to the file `to`.
-fn relative(from: &Path, to: &Path) -> PathBuf {
+fn relative_path(from: &Path, to: &Path) -> PathBuf {
     let mut up = PathBuf::new();
     for folder in from.ancestors().skip(1) {
         if let Ok(down) = to.strip_prefix(folder) {

@@ -13,7 +13,7 @@ const UNUSED_DEPENDENCY_LINTS: [&str; 2] = ["unused_dependencies", "unused_works
 
 /// Silences rustc in the kit's packages, where a newer compiler would warn about code that students
 /// must not edit.
-pub(crate) fn silence_kit(items: &mut [Item]) -> Result<(), String> {
+pub(crate) fn silence_kit_warnings(items: &mut [Item]) -> Result<(), String> {
     edit_kit_manifests(items, |manifest| {
         if manifest.contains_key("package") {
             manifest["lints"] = Table::from_iter([("rust", allow_table(&["warnings"]))]).into();

@@ -44,7 +44,7 @@ pub(crate) fn fill_template(handout: &Handout, template: &str) -> String {
 }
 
 /// Inserts the first test command from the student's first chapter into the README.
-pub(crate) fn add_first_command(handout: &Handout, items: &mut [Item]) {
+pub(crate) fn add_first_test_command(handout: &Handout, items: &mut [Item]) {
     let first = handout.parts().find(|part| !handout.is_solved(part.lab.package));
     let first = first.or(handout.parts().next()).expect("a handout has a lab");
     let chapter =

@@ -6,12 +6,10 @@ use toml_edit::{DocumentMut, Item, Table};
 
 use crate::checkout;
 
-/// Reads a manifest of the kit.
 pub(crate) fn read(path: &Path) -> Result<DocumentMut, String> {
     parse(path, &checkout::read_text(path)?)
 }
 
-/// Parses the text of the manifest at `path`.
 pub(crate) fn parse(path: &Path, text: &str) -> Result<DocumentMut, String> {
     text.parse().map_err(|error: toml_edit::TomlError| {
         let line = text[..error.span().unwrap_or_default().start].matches('\n').count() + 1;
@@ -19,7 +17,7 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<DocumentMut, String> {
     })
 }
 
-pub(crate) fn remove(table: &mut Item, key: &str) {
+pub(crate) fn remove_key(table: &mut Item, key: &str) {
     if let Some(table) = table.as_table_mut() {
         table.remove(key);
     }
@@ -52,7 +50,7 @@ pub(crate) fn is_same_name(one: &str, other: &str) -> bool {
 pub(crate) fn test_dependencies(kit: &DocumentMut) -> Table {
     let all = kit.get("dev-dependencies").and_then(Item::as_table).into_iter().flatten();
     let shared = all.filter(|(_, source)| source.get("workspace").is_some());
-    shared.map(|(name, _)| (name, from_workspace())).collect()
+    shared.map(|(name, _)| (name, inherited_dependency())).collect()
 }
 
 /// Returns the folders of the test binaries in the manifest of the package that compiles
@@ -65,8 +63,8 @@ pub(crate) fn test_folders(kit: &DocumentMut) -> impl Iterator<Item = PathBuf> {
     })
 }
 
-/// Returns the right side of `name.workspace = true`.
-pub(crate) fn from_workspace() -> Item {
+/// Returns the value for a dependency written as `name.workspace = true`.
+pub(crate) fn inherited_dependency() -> Item {
     let mut source = Table::from_iter([("workspace", true)]);
     source.set_dotted(true);
     source.into()

@@ -3,8 +3,8 @@
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, value};
 
 use crate::contents::MR_TESTER;
-use crate::debug_lines::LOG;
-use crate::manifest::{from_workspace, remove};
+use crate::debug_lines::LOG_CRATE;
+use crate::manifest::{inherited_dependency, remove_key};
 use crate::{facades, settings};
 
 /// Returns the `Cargo.toml` of a workspace with only the packages in these folders.
@@ -18,22 +18,22 @@ pub(crate) fn for_workspace(mut kit: DocumentMut, members: &[String], year: u16)
     workspace["metadata"] = Table::from_iter([("labs_of", i64::from(year))]).into();
     if let Some(dependencies) = workspace["dependencies"].as_table_mut() {
         dependencies.retain(|key, source| {
-            source.get("path").is_none() || facades::is_facade(key) || key == LOG
+            source.get("path").is_none() || facades::is_facade(key) || key == LOG_CRATE
         });
         for path in members {
             let name = path.rsplit('/').next().unwrap_or(path);
             dependencies.entry(name).or_insert(value(InlineTable::from_iter([("path", path)])));
         }
         facades::add_features(dependencies);
-        facades::add_other_spellings(dependencies);
+        facades::add_hyphen_aliases(dependencies);
     }
-    // These settings are for the folders and the many packages of the kit.
-    remove(workspace, "default-members");
-    remove(workspace, "exclude");
+    // These settings only apply to the kit's own layout.
+    remove_key(workspace, "default-members");
+    remove_key(workspace, "exclude");
     settings::adapt_root_manifest(&mut kit);
     // Cargo warns about the profile of a package that the workspace lacks.
     if !members.iter().any(|member| member.ends_with(MR_TESTER)) {
-        remove(&mut kit["profile"]["dev"]["package"], MR_TESTER);
+        remove_key(&mut kit["profile"]["dev"]["package"], MR_TESTER);
     }
     kit.to_string()
 }
@@ -41,7 +41,7 @@ pub(crate) fn for_workspace(mut kit: DocumentMut, members: &[String], year: u16)
 /// Derives a lab's manifest from that of its skeleton or solution. Strips the package's prefix, as
 /// in `starter-raft`, and adds `test_deps`, because the kit builds the tests in a separate package.
 pub(crate) fn for_lab(mut kit: DocumentMut, test_deps: &Table) -> String {
-    let name = without_prefix(kit["package"]["name"].as_str().unwrap_or_default()).to_owned();
+    let name = lab_package_name(kit["package"]["name"].as_str().unwrap_or_default()).to_owned();
     kit["package"]["name"] = value(name);
     // A student may write unit tests and doc tests.
     kit.remove("lib");
@@ -49,16 +49,16 @@ pub(crate) fn for_lab(mut kit: DocumentMut, test_deps: &Table) -> String {
         let dependencies = kit.get_mut(table).and_then(Item::as_table_mut);
         for (_, source) in dependencies.into_iter().flat_map(Table::iter_mut) {
             if source.get("path").is_some() {
-                *source = from_workspace();
+                *source = inherited_dependency();
             }
         }
     }
-    settings::add_log(&mut kit);
+    settings::add_log_dependency(&mut kit);
     kit.entry("dev-dependencies").or_insert(test_deps.clone().into());
     // The workspace selects labstd's features.
-    remove(&mut kit["dev-dependencies"], "labstd");
-    // With a second line, Cargo would reject a student's `log = "0.4"`.
-    remove(&mut kit["dev-dependencies"], LOG);
+    remove_key(&mut kit["dev-dependencies"], "labstd");
+    // If `log` were also a dev-dependency, Cargo would reject a student's `log = "0.4"`.
+    remove_key(&mut kit["dev-dependencies"], LOG_CRATE);
     kit.to_string()
 }
 
@@ -81,7 +81,7 @@ pub(crate) fn without_tests(mut kit: DocumentMut) -> String {
     kit.to_string()
 }
 
-fn without_prefix(name: &str) -> &str {
+fn lab_package_name(name: &str) -> &str {
     let prefixes = ["starter-", "plain-"];
     prefixes.iter().find_map(|prefix| name.strip_prefix(prefix)).unwrap_or(name)
 }
@@ -91,7 +91,7 @@ mod tests {
     use super::*;
     use crate::manifest::test_dependencies;
 
-    fn parsed(text: &str) -> DocumentMut {
+    fn parse_toml(text: &str) -> DocumentMut {
         text.parse().unwrap()
     }
 
@@ -133,7 +133,7 @@ labs_of = 2025
 [profile.dev]
 opt-level = 1
 "#;
-        let made = for_workspace(parsed(kit), &["raft", "kit/labrt"].map(String::from), 2025);
+        let made = for_workspace(parse_toml(kit), &["raft", "kit/labrt"].map(String::from), 2025);
         assert!(made.starts_with(handout) && !made.contains("benches"), "{made}");
         let (_, profiles) = made.split_once("[profile.dev.package]").unwrap();
         assert!(profiles.contains("\nzip = { incremental = false, opt-level = 0 }\n"), "{made}");
@@ -143,7 +143,7 @@ opt-level = 1
     }
 
     #[test]
-    fn a_lab_has_its_usual_name() {
+    fn lab_manifest_drops_the_starter_prefix() {
         let kit = r#"[package]
 name = "starter-kvraft"
 
@@ -172,6 +172,6 @@ workspace = true
 tester.workspace = true
 "#;
         let tests = "[dev-dependencies]\nkvraft.path = 'a'\n\ntester = { workspace = true }\n";
-        assert_eq!(for_lab(parsed(kit), &test_dependencies(&parsed(tests))), handout);
+        assert_eq!(for_lab(parse_toml(kit), &test_dependencies(&parse_toml(tests))), handout);
     }
 }

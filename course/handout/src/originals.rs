@@ -18,7 +18,7 @@ pub fn of_manifest(package: &str) -> PathBuf {
 }
 
 /// Returns the originals for the files of a workspace.
-pub(crate) fn copy_from(items: &[Item]) -> Vec<Item> {
+pub(crate) fn pristine_copies(items: &[Item]) -> Vec<Item> {
     let original = |item: &Item| {
         let path = match item.path.parent()?.to_str()? {
             "" if item.path == Path::new(README) => README_ORIGINAL.into(),

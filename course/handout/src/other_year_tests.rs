@@ -10,7 +10,7 @@ use crate::sources;
 const IGNORE_ATTR: &str = r#"#[ignore = "a test of other years: name it to run it"] "#;
 
 /// Adds the attribute to those tests in a file whose names are already translated.
-pub(crate) fn ignore(file: &Path, text: &str) -> String {
+pub(crate) fn mark_ignored(file: &Path, text: &str) -> String {
     let tests = sources::tests_of(file, text);
     let names = tests.iter().map(|test| leaf(test)).filter(|name| is_of_other_years(name));
     names.fold(text.to_owned(), |mut text, name| {
@@ -39,7 +39,7 @@ mod tests {
         let marked = "// a_OTHER, b_2013\n#[test]\n@fn a_OTHER() {}\nlab_test!(c_2B, \"\");\n\
                       both!(\n    @ab_2013,\n    @b_2013,\n    1\n);\nfn helper() {}\n";
         let file = Path::new("a.rs");
-        let ignored = ignore(file, &marked.replace('@', ""));
+        let ignored = mark_ignored(file, &marked.replace('@', ""));
         assert_eq!(ignored, marked.replace('@', IGNORE_ATTR));
         assert_eq!(
             sources::tests_of(file, &ignored),

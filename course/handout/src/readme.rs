@@ -18,7 +18,7 @@ pub(crate) struct MergedReadme {
 pub(crate) fn merge(folder: &Path, old: &Record, new: &[Item]) -> Result<MergedReadme, String> {
     let new = new.iter().find(|item| item.path == Path::new(README)).expect("there is a README");
     let readme = |contents, note| Ok(MergedReadme { item: Item { contents, ..new.clone() }, note });
-    if !folder.join(README).exists() || new.is_in(folder) {
+    if !folder.join(README).exists() || new.matches_disk(folder) {
         return readme(new.contents.clone(), String::new());
     }
     let own = checkout::read(&folder.join(README))?;
@@ -26,7 +26,7 @@ pub(crate) fn merge(folder: &Path, old: &Record, new: &[Item]) -> Result<MergedR
     let hash = old.hash_of_kit_file(README.as_ref()).unwrap_or_default();
     let base = checkout::read(&folder.join(README_ORIGINAL))
         .or_else(|_| git::run(folder, ["cat-file", "blob", hash], ""));
-    if base.as_ref() == Ok(&own) || git::hash(folder, &own)? == hash {
+    if base.as_ref() == Ok(&own) || git::hash_object(folder, &own)? == hash {
         return readme(new.contents.clone(), String::new());
     }
     let note = format!(

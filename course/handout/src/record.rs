@@ -27,23 +27,22 @@ const FORMAT_VERSION: u32 = 1;
 pub struct Record {
     year: u16,
     labs: Vec<String>,
-    with_solution: Vec<String>,
+    solved_labs: Vec<String>,
     /// The labs whose source files are from a release without labstd.
-    before_labstd: Vec<String>,
-    /// The kit's files, with Git's hashes of their contents.
-    kit: BTreeMap<PathBuf, String>,
-    /// The student's files, with the hashes with which they were handed out.
-    skeletons: BTreeMap<PathBuf, String>,
+    pre_labstd_labs: Vec<String>,
+    kit_hashes: BTreeMap<PathBuf, String>,
+    /// The original hashes of the student's files.
+    skeleton_hashes: BTreeMap<PathBuf, String>,
 }
 
 impl Record {
     /// Creates the record of a handout. Its files must already be in the folder.
     pub fn new(handout: &Handout, items: &[Item], folder: &Path) -> Result<Self, String> {
-        Self::with_update(handout, items, folder, None)
+        Self::new_or_updated(handout, items, folder, None)
     }
 
     /// Creates a record. `update` has the old record, and the student's files that were written.
-    pub(crate) fn with_update(
+    pub(crate) fn new_or_updated(
         handout: &Handout,
         items: &[Item],
         folder: &Path,
@@ -51,27 +50,31 @@ impl Record {
     ) -> Result<Self, String> {
         let name = |item: &Item| PathBuf::from(links::to_slash(&item.path));
         let (students, kit): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.is_students);
-        let mut kit = hashes(folder, kit.into_iter().map(name).collect())?;
+        let mut kit = hash_files(folder, kit.into_iter().map(name).collect())?;
         // The README in the folder may have edits.
         kit.insert(README.into(), kit[Path::new(README_ORIGINAL)].clone());
         let is_unedited = |item: &&Item| {
-            update.is_none_or(|(_, written)| written.contains(&&*item.path) || item.is_in(folder))
+            update.is_none_or(|(_, written)| {
+                written.contains(&&*item.path) || item.matches_disk(folder)
+            })
         };
-        let mut skeletons = update.map(|(old, _)| old.skeletons.clone()).unwrap_or_default();
-        skeletons
-            .extend(hashes(folder, students.into_iter().filter(is_unedited).map(name).collect())?);
+        let mut skeletons = update.map(|(old, _)| old.skeleton_hashes.clone()).unwrap_or_default();
+        skeletons.extend(hash_files(
+            folder,
+            students.into_iter().filter(is_unedited).map(name).collect(),
+        )?);
         Ok(Record {
             year: handout.edition.year,
             labs: handout.labs.iter().map(|lab| lab.package.to_owned()).collect(),
-            with_solution: handout.solved.iter().map(|&package| package.to_owned()).collect(),
-            before_labstd: update.map(|(old, _)| old.before_labstd.clone()).unwrap_or_default(),
-            kit,
-            skeletons,
+            solved_labs: handout.solved.iter().map(|&package| package.to_owned()).collect(),
+            pre_labstd_labs: update.map(|(old, _)| old.pre_labstd_labs.clone()).unwrap_or_default(),
+            kit_hashes: kit,
+            skeleton_hashes: skeletons,
         })
     }
 
     /// Returns whether a folder has a record, so that it can be updated.
-    pub(crate) fn is_in(folder: &Path) -> bool {
+    pub(crate) fn exists_in(folder: &Path) -> bool {
         folder.join(NAME).exists()
     }
 
@@ -85,20 +88,20 @@ impl Record {
         let damaged = |error| format!("{shown}/{NAME} is damaged: {error}");
         let fields = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
         // A file without this field has the format 1.
-        match field::<Option<u32>>(&fields, "format").map_err(damaged)? {
+        match parse_field::<Option<u32>>(&fields, "format").map_err(damaged)? {
             Some(format) if format > FORMAT_VERSION => Err(format!(
                 "{shown}/{NAME} has the format {format}, but this version of the kit reads only \
                  {FORMAT_VERSION}: use a newer version"
             )),
             _ => Ok(Record {
-                year: field(&fields, "year").map_err(damaged)?,
-                labs: field(&fields, "labs").map_err(damaged)?,
-                with_solution: field(&fields, "with_solution").map_err(damaged)?,
-                before_labstd: field::<Option<_>>(&fields, "before_labstd")
-                    .and_then(|labs| labs.map_or_else(|| field(&fields, "labs"), Ok))
+                year: parse_field(&fields, "year").map_err(damaged)?,
+                labs: parse_field(&fields, "labs").map_err(damaged)?,
+                solved_labs: parse_field(&fields, "with_solution").map_err(damaged)?,
+                pre_labstd_labs: parse_field::<Option<_>>(&fields, "before_labstd")
+                    .and_then(|labs| labs.map_or_else(|| parse_field(&fields, "labs"), Ok))
                     .map_err(damaged)?,
-                kit: field(&fields, "kit").map_err(damaged)?,
-                skeletons: field::<Option<_>>(&fields, "skeletons")
+                kit_hashes: parse_field(&fields, "kit").map_err(damaged)?,
+                skeleton_hashes: parse_field::<Option<_>>(&fields, "skeletons")
                     .map_err(damaged)?
                     .unwrap_or_default(),
             }),
@@ -114,56 +117,55 @@ impl Record {
     /// Returns the handout that this record describes.
     pub fn handout(&self) -> Result<Handout, String> {
         let edition = Edition::of(self.year)?;
-        let solved = edition.choose_solved(&self.with_solution)?;
+        let solved = edition.choose_solved(&self.solved_labs)?;
         Ok(Handout { edition, labs: edition.choose(&self.labs)?, solved })
     }
 
     /// Returns the files that belong to the kit.
     pub fn kit_files(&self) -> impl Iterator<Item = &PathBuf> {
-        self.kit.keys()
+        self.kit_hashes.keys()
     }
 
     pub(crate) fn has_kit_file(&self, path: &Path) -> bool {
-        self.kit.contains_key(path)
+        self.kit_hashes.contains_key(path)
     }
 
     pub(crate) fn hash_of_kit_file(&self, path: &Path) -> Option<&str> {
-        self.kit.get(path).map(String::as_str)
+        self.kit_hashes.get(path).map(String::as_str)
     }
 
     /// Returns whether the source files of a lab are from a release without labstd.
-    pub(crate) fn is_before_labstd(&self, package: &str) -> bool {
-        self.before_labstd.iter().any(|lab| lab == package)
+    pub(crate) fn predates_labstd(&self, package: &str) -> bool {
+        self.pre_labstd_labs.iter().any(|lab| lab == package)
     }
 
     /// Records that a lab's source files are now from this release.
     pub(crate) fn mark_migrated(&mut self, package: &str) {
-        self.before_labstd.retain(|lab| lab != package);
+        self.pre_labstd_labs.retain(|lab| lab != package);
     }
 
     /// Returns the student's files that the kit has handed out.
     pub(crate) fn skeletons(&self) -> impl Iterator<Item = &PathBuf> {
-        self.skeletons.keys()
+        self.skeleton_hashes.keys()
     }
 
-    /// Returns the hash with which a file of the student was handed out.
     pub(crate) fn skeleton_hash(&self, path: &Path) -> Option<&String> {
-        self.skeletons.get(path)
+        self.skeleton_hashes.get(path)
     }
 
     /// Returns the student's files that are still as they were handed out.
-    pub(crate) fn unedited(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
+    pub(crate) fn unedited_files(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
         let is_file =
             |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|it| it.is_file());
-        let found = hashes(folder, self.skeletons().filter(is_file).cloned().collect())?;
-        let same = found.into_iter().filter(|(path, hash)| self.skeletons[path] == *hash);
+        let found = hash_files(folder, self.skeletons().filter(is_file).cloned().collect())?;
+        let same = found.into_iter().filter(|(path, hash)| self.skeleton_hashes[path] == *hash);
         Ok(same.map(|(path, _)| path).collect())
     }
 
     /// Recovers the skeleton hashes that a legacy record lacks from the workspace's first commit.
     /// Skips labs that are already started: an edited file may not work with a later release's.
     pub(crate) fn recover_skeletons(&mut self, folder: &Path) -> Result<(), String> {
-        if !self.skeletons.is_empty() {
+        if !self.skeleton_hashes.is_empty() {
             return Ok(());
         }
         let handout = self.handout()?;
@@ -172,23 +174,24 @@ impl Record {
         first.retain(|(path, _)| {
             !self.has_kit_file(path) && lab(path).is_some_and(|lab| !handout.is_solved(lab))
         });
-        self.skeletons = first.into_iter().collect();
-        let unedited = self.unedited(folder)?;
+        self.skeleton_hashes = first.into_iter().collect();
+        let unedited = self.unedited_files(folder)?;
         // An earlier update may have added lines to the manifest.
         let is_edited =
             |path: &&PathBuf| !unedited.contains(*path) && !path.ends_with("Cargo.toml");
         let started: Vec<_> = self.skeletons().filter(is_edited).map(|path| lab(path)).collect();
-        self.skeletons.retain(|path, _| !started.contains(&lab(path)));
+        self.skeleton_hashes.retain(|path, _| !started.contains(&lab(path)));
         Ok(())
     }
 
     /// Returns the kit's files that were modified, except the README. Files that an interrupted
     /// update has already replaced count as unchanged, so that the user can retry.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
-        let is_new = |path: &Path| new.iter().any(|item| item.path == path && item.is_in(folder));
-        let present = self.kit.keys().filter(|path| folder.join(path).is_file()).cloned();
-        let found = hashes(folder, present.collect())?;
-        let changed = found.into_iter().filter(|(path, hash)| self.kit[path] != *hash);
+        let is_new =
+            |path: &Path| new.iter().any(|item| item.path == path && item.matches_disk(folder));
+        let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
+        let found = hash_files(folder, present.collect())?;
+        let changed = found.into_iter().filter(|(path, hash)| self.kit_hashes[path] != *hash);
         Ok(changed
             .map(|(path, _)| path)
             .filter(|path| !is_new(path) && path != Path::new(README))
@@ -202,22 +205,22 @@ impl Serialize for Record {
         fields.serialize_entry("format", &FORMAT_VERSION)?;
         fields.serialize_entry("year", &self.year)?;
         fields.serialize_entry("labs", &self.labs)?;
-        fields.serialize_entry("with_solution", &self.with_solution)?;
-        fields.serialize_entry("before_labstd", &self.before_labstd)?;
-        fields.serialize_entry("kit", &self.kit)?;
-        fields.serialize_entry("skeletons", &self.skeletons)?;
+        fields.serialize_entry("with_solution", &self.solved_labs)?;
+        fields.serialize_entry("before_labstd", &self.pre_labstd_labs)?;
+        fields.serialize_entry("kit", &self.kit_hashes)?;
+        fields.serialize_entry("skeletons", &self.skeleton_hashes)?;
         fields.end()
     }
 }
 
 /// Reads a field of the file. A missing field counts as `null`.
-fn field<T: DeserializeOwned>(fields: &Map<String, Value>, name: &str) -> Result<T, String> {
+fn parse_field<T: DeserializeOwned>(fields: &Map<String, Value>, name: &str) -> Result<T, String> {
     let value = fields.get(name).unwrap_or(&Value::Null);
     T::deserialize(value).map_err(|error| format!("field `{name}`: {error}"))
 }
 
 /// Returns Git's hashes of these files, with LF line endings.
-fn hashes(folder: &Path, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, String> {
+fn hash_files(folder: &Path, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, String> {
     let text = |path: &PathBuf| path.to_str().expect("the kit's names are UTF-8").to_owned() + "\n";
     let input: String = paths.iter().map(text).collect();
     let arguments = ["-c", "core.autocrlf=input", "hash-object", "--stdin-paths"];

@@ -50,7 +50,7 @@ pub fn tests_of(file: &Path, text: &str) -> Vec<String> {
     names.iter().map(|name| format!("{module}::{name}")).collect()
 }
 
-/// Returns whether the attribute with which a text begins has a name such as `test` or `rstest`.
+/// Returns whether `text` starts with an attribute name such as `test` or `rstest`.
 fn is_test_attribute(text: &str) -> bool {
     text.split(['(', '=', ']']).next().is_some_and(|name| name.contains("test"))
 }
@@ -59,7 +59,7 @@ fn is_ident_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// Returns the name with which a text begins, perhaps after an attribute.
+/// Returns the leading identifier, skipping an optional attribute.
 fn first_ident(text: &str) -> Option<&str> {
     let after_attribute =
         text.trim_start().strip_prefix("#[").and_then(|text| text.split_once(']'));

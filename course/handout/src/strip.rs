@@ -33,9 +33,9 @@ pub(crate) fn is_omitted(path: &Path) -> bool {
         || KIT_ONLY_MODULES.iter().any(|tool| module.starts_with(Path::new(SCRIPTS_SRC).join(tool)))
 }
 
-/// Returns a source file without its unit tests, and without the declarations of the modules that
-/// are left out. `cargo fmt` would miss their files.
-pub(crate) fn remove_from_source(path: &Path, text: &str) -> String {
+/// Strips a source file's unit tests and its declarations of omitted modules, whose missing files
+/// would make `cargo fmt` fail.
+pub(crate) fn strip_source(path: &Path, text: &str) -> String {
     let mut kept = String::new();
     // The attributes and the documentation of the next item.
     let mut above = String::new();
@@ -52,7 +52,7 @@ pub(crate) fn remove_from_source(path: &Path, text: &str) -> String {
             break;
         }
         let name = module.and_then(|rest| rest.strip_suffix(";\n"));
-        let is_gone = name.is_some_and(|name| is_omitted(&submodule(path, name)));
+        let is_gone = name.is_some_and(|name| is_omitted(&submodule_path(path, name)));
         let is_second_blank = follows_removal && line == "\n" && kept.ends_with("\n\n");
         if !is_gone && !is_second_blank {
             kept += &above;
@@ -68,7 +68,7 @@ pub(crate) fn remove_from_source(path: &Path, text: &str) -> String {
 }
 
 /// Returns the path of a module that a file declares, without an extension.
-fn submodule(file: &Path, name: &str) -> PathBuf {
+fn submodule_path(file: &Path, name: &str) -> PathBuf {
     if file.ends_with("lib.rs") {
         file.with_file_name(name)
     } else {
@@ -78,13 +78,13 @@ fn submodule(file: &Path, name: &str) -> PathBuf {
 
 /// Removes the omitted binaries and crates from the manifest of `scripts`. All features stay,
 /// because a student's aliases name them.
-pub(crate) fn remove_from_tools(tools: &mut DocumentMut) {
+pub(crate) fn strip_scripts_manifest(tools: &mut DocumentMut) {
     let folder = Path::new(SCRIPTS_SRC).join("bin");
     if let Some(binaries) = tools["bin"].as_array_of_tables_mut() {
         binaries.retain(|it| !is_omitted(&folder.join(it["name"].as_str().unwrap_or_default())));
     }
     for name in KIT_ONLY_CRATES {
-        manifest::remove(&mut tools["dependencies"], name);
+        manifest::remove_key(&mut tools["dependencies"], name);
     }
     for (_, feature) in tools["features"].as_table_mut().into_iter().flat_map(|it| it.iter_mut()) {
         let mut kept = Array::new();
@@ -128,7 +128,7 @@ mod tests {
                 "#[cfg(false)]\nuse b;\n",
             ),
         ] {
-            assert_eq!(remove_from_source(Path::new(path), text), expected, "{path}: {text}");
+            assert_eq!(strip_source(Path::new(path), text), expected, "{path}: {text}");
         }
     }
 }

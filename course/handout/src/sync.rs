@@ -9,7 +9,7 @@ use std::path::Path;
 use crate::failed;
 use crate::item::Item;
 
-/// The subfolder in which Cargo builds. It always stays.
+/// Cargo's build directory, which is never removed.
 pub const TARGET: &str = "target";
 
 /// Writes the files that differ, and removes all others.
@@ -23,11 +23,10 @@ pub fn write(folder: &Path, items: &[&Item]) -> Result<(), String> {
 
 /// Removes the files and folders that are not in `files`, whose paths are relative to `folder`.
 pub fn remove_others(folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
-    remove_below(folder, folder, files)
+    remove_unlisted(folder, folder, files)
 }
 
-/// Does the work of [`remove_others`] for a folder below `top`.
-fn remove_below(top: &Path, folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
+fn remove_unlisted(top: &Path, folder: &Path, files: &BTreeSet<&Path>) -> Result<(), String> {
     let Ok(entries) = fs::read_dir(folder) else { return Ok(()) };
     for entry in entries {
         let path = entry.map_err(|error| failed("read", folder, &error))?.path();
@@ -43,7 +42,7 @@ fn remove_below(top: &Path, folder: &Path, files: &BTreeSet<&Path>) -> Result<()
         };
         let done = match (is_needed, is_folder) {
             (true, true) => {
-                remove_below(top, &path, files)?;
+                remove_unlisted(top, &path, files)?;
                 continue;
             }
             (true, false) => continue,

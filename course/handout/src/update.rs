@@ -33,53 +33,55 @@ struct OldWorkspace<'a> {
 /// What an update does with the student's files.
 #[derive(Default)]
 struct UpdatePlan<'a> {
-    write: Vec<&'a Item>,
-    remove: Vec<&'a Path>,
+    to_write: Vec<&'a Item>,
+    to_remove: Vec<&'a Path>,
     /// The edited files whose skeleton has changed.
-    kept: Vec<&'a Path>,
+    edited_outdated: Vec<&'a Path>,
 }
 
 /// Updates the workspace in a folder, and returns the text for the user.
 pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
-    let (handout, unedited) = (record.handout()?, record.unedited(folder)?);
+    let (handout, unedited) = (record.handout()?, record.unedited_files(folder)?);
     let mut old = OldWorkspace { folder, record, handout, unedited };
     let handout = old.extended_handout(options)?;
     let (mut items, mut text) = handout.student_items(kit)?;
     if !facades::has_atomics(folder) {
         facades::remove_atomics(&mut items)?;
     }
-    if !settings::has_services(folder) {
-        settings::remove_services(kit, &mut items)?;
+    if !settings::has_service_test_deps(folder) {
+        settings::remove_service_test_deps(kit, &mut items)?;
     }
     let debug_notes = old.configure_debug_output(kit, &mut items, options.debug_lines)?;
-    harness_compat::keep_signature(folder, &mut items);
+    harness_compat::keep_old_signature(folder, &mut items);
     old.check_kit_files(&items)?;
     old.mark_migrated_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;
     let readme = readme::merge(folder, &old.record, &items)?;
 
-    // The README comes before its original: a merge with the new original would change nothing.
+    // Write the README before its merge base. Otherwise a retry's merge would change nothing.
     readme.item.write(folder)?;
     let kits = items.iter().filter(|item| !item.is_students && item.path != readme.item.path);
-    kits.chain(plan.write.iter().copied()).try_for_each(|item| item.write(folder))?;
+    kits.chain(plan.to_write.iter().copied()).try_for_each(|item| item.write(folder))?;
     let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
     let gone = old.record.kit_files().map(PathBuf::as_path).filter(is_gone);
-    gone.chain(plan.remove.iter().copied()).try_for_each(|path| remove(folder, path))?;
-    let completed = settings::add_missing(folder, &items)?;
-    let mut written: Vec<&Path> = plan.write.iter().map(|item| &*item.path).collect();
+    gone.chain(plan.to_remove.iter().copied())
+        .try_for_each(|path| remove_and_prune(folder, path))?;
+    let completed = settings::add_missing_settings(folder, &items)?;
+    let mut written: Vec<&Path> = plan.to_write.iter().map(|item| &*item.path).collect();
     if written.contains(&Path::new(LOCK)) {
         crate::prune_lockfile(folder);
     }
-    Record::with_update(&handout, &items, folder, Some((&old.record, &written)))?.write(folder)?;
+    Record::new_or_updated(&handout, &items, folder, Some((&old.record, &written)))?
+        .write(folder)?;
 
     written.retain(|path| *path != Path::new(LOCK));
     text += &format!("The tests and tools are up to date. {completed}\n");
     for (what, paths) in [
         ("New from the kit", &written),
-        ("Removed for the solution", &plan.remove),
-        ("Edited, so they did not get the changes of their skeletons", &plan.kept),
+        ("Removed for the solution", &plan.to_remove),
+        ("Edited, so they did not get the changes of their skeletons", &plan.edited_outdated),
     ] {
         let names: BTreeSet<String> = paths.iter().map(|path| links::to_slash(path)).collect();
         if !names.is_empty() {
@@ -121,17 +123,18 @@ impl OldWorkspace<'_> {
             let contents = fs::read(self.folder.join(&path)).unwrap_or_default();
             if debug_lines::rules_out_print(&path, &contents) {
                 with_import.get_or_insert(path);
-            } else if debug_lines::rules_out_log(kit, &path, &contents)? {
+            } else if debug_lines::needs_real_log(kit, &path, &contents)? {
                 with_log.get_or_insert(path);
             }
         }
-        let gets_print = is_wanted || facades::is_enabled(self.folder, debug_lines::PRINT_FEATURE);
+        let gets_print =
+            is_wanted || facades::has_labstd_feature(self.folder, debug_lines::PRINT_FEATURE);
         if !gets_print || with_import.is_some() {
             debug_lines::remove_print(items)?;
         }
         let gets_log = is_wanted || debug_lines::has_log_facade(self.folder);
         if !gets_log || with_log.is_some() {
-            debug_lines::remove_log(items)?;
+            debug_lines::use_real_log(items)?;
         }
         let mut text = String::new();
         if let Some(path) = with_import {
@@ -155,8 +158,8 @@ impl OldWorkspace<'_> {
         Ok(text)
     }
 
-    /// Returns the sources and manifests that the update may leave as they are, also those of the
-    /// student's own packages.
+    /// Returns the sources and manifests that the update may keep, including those in packages that
+    /// the student added.
     fn student_code(&self) -> BTreeSet<PathBuf> {
         let mut files = BTreeSet::new();
         let mut folders = vec![PathBuf::new()];
@@ -165,7 +168,7 @@ impl OldWorkspace<'_> {
                 let path = folder.join(entry.file_name());
                 let full = entry.path();
                 let lab = self.handout.lab_at(&path);
-                let is_old = lab.is_some_and(|lab| self.record.is_before_labstd(lab.package));
+                let is_old = lab.is_some_and(|lab| self.record.predates_labstd(lab.package));
                 let is_ours =
                     self.record.has_kit_file(&path) || self.unedited.contains(&path) && !is_old;
                 let is_code =
@@ -185,7 +188,7 @@ impl OldWorkspace<'_> {
         files
     }
 
-    /// Returns an error if the files of the kit would replace somebody's work.
+    /// Returns an error if writing the kit's files would overwrite a user's work.
     fn check_kit_files(&self, items: &[Item]) -> Result<(), String> {
         let changed = self.record.changed(self.folder, items)?;
         if let Some(first) = changed.first() {
@@ -198,11 +201,11 @@ impl OldWorkspace<'_> {
             };
             return Err(format!("{what}, for example with git checkout"));
         }
-        items.iter().filter(|item| !item.is_students).try_for_each(|item| self.check_path(item))
+        items.iter().filter(|item| !item.is_students).try_for_each(|item| self.ensure_vacant(item))
     }
 
     /// Returns an error if a user's file occupies the path of an item or of one of its folders.
-    fn check_path(&self, item: &Item) -> Result<(), String> {
+    fn ensure_vacant(&self, item: &Item) -> Result<(), String> {
         let is_taken = |path: &&Path| {
             let full = self.folder.join(path);
             if *path != item.path {
@@ -210,7 +213,7 @@ impl OldWorkspace<'_> {
             }
             let is_ours = self.record.has_kit_file(path) && full.is_file();
             full.symlink_metadata().is_ok()
-                && !(is_ours || self.unedited.contains(*path) || item.is_in(self.folder))
+                && !(is_ours || self.unedited.contains(*path) || item.matches_disk(self.folder))
         };
         item.path.ancestors().find(is_taken).map_or(Ok(()), |own| {
             let own = printing::escaped_name(own);
@@ -227,7 +230,7 @@ impl OldWorkspace<'_> {
                 if let Some(problem) = bypassed.into_iter().next() {
                     return Err(problem);
                 }
-            } else if self.is_started(lab, items) || self.has_other_solution(lab, items) {
+            } else if self.is_started(lab, items) || self.has_legacy_solution(lab, items) {
                 continue;
             }
             self.record.mark_migrated(lab.package);
@@ -241,7 +244,8 @@ impl OldWorkspace<'_> {
         // The record may lack files that were edited before an earlier update.
         let present = students().map(|item| &item.path).filter(|it| self.folder.join(it).exists());
         // An interrupted update may have written a file.
-        let is_new = |path| students().any(|item| item.path == path && item.is_in(self.folder));
+        let is_new =
+            |path| students().any(|item| item.path == path && item.matches_disk(self.folder));
         let files = self.record.skeletons().chain(present).map(PathBuf::as_path);
         let files = files.filter(|path| !item::is_student_test(path));
         let mut own = files.filter(|path| self.handout.lab_at(path) == Some(lab));
@@ -250,7 +254,7 @@ impl OldWorkspace<'_> {
 
     /// Returns whether a lab has a solution with files that today's solution lacks. The student's
     /// later labs may use them.
-    fn has_other_solution(&self, lab: &Lab, items: &[Item]) -> bool {
+    fn has_legacy_solution(&self, lab: &Lab, items: &[Item]) -> bool {
         let mut own = self.record.skeletons().filter(|path| self.handout.lab_at(path) == Some(lab));
         self.handout.is_solved(lab.package)
             && own.any(|path| items.iter().all(|item| item.path != *path))
@@ -261,7 +265,7 @@ impl OldWorkspace<'_> {
     fn facade_notes(&self) -> String {
         let labs = || self.handout.labs.iter().map(|lab| self.handout.edition.package(lab));
         let mut text = String::new();
-        if !self.record.has_kit_file(&Path::new(facades::FOLDER).join("Cargo.toml")) {
+        if !self.record.has_kit_file(&Path::new(facades::LABSTD_DIR).join("Cargo.toml")) {
             text += &facades::migration_hint(self.folder, labs());
         }
         for problem in labs().flat_map(|lab| facades::bypassed(self.folder, &lab)) {
@@ -297,47 +301,47 @@ impl OldWorkspace<'_> {
         let mut plan = UpdatePlan::default();
         let lab_of = |path: &Path| new.lab_at(path).map(|lab| lab.package);
         let is_solved_now = |lab| new.is_solved(lab) && !self.handout.is_solved(lab);
-        for item in items.iter().filter(|item| item.is_students && !item.is_in(self.folder)) {
+        for item in items.iter().filter(|item| item.is_students && !item.matches_disk(self.folder))
+        {
             let (path, lab) = (&*item.path, lab_of(&item.path));
             let handed_out = self.record.skeleton_hash(path);
             let is_source = !path.ends_with("Cargo.toml");
             let is_there = self.folder.join(path).symlink_metadata().is_ok();
-            let is_new_lab = lab.is_some_and(|lab| !self.handout.has(lab));
+            let is_new_lab = lab.is_some_and(|lab| !self.handout.has_lab(lab));
             if item::is_student_test(path) {
                 // The test binary needs the Rust file. A deleted example is not restored.
                 let is_needed = handed_out.is_none() || path.extension() == Some("rs".as_ref());
                 if self.unedited.contains(path) || !is_there && is_needed {
-                    self.check_path(item)?;
-                    plan.write.push(item);
+                    self.ensure_vacant(item)?;
+                    plan.to_write.push(item);
                 }
                 continue;
             }
             // The manifest of a newer solution may lack crates that the older one uses.
-            let stays =
-                |lab| self.record.is_before_labstd(lab) && (is_source || new.is_solved(lab));
+            let stays = |lab| self.record.predates_labstd(lab) && (is_source || new.is_solved(lab));
             if lab.is_some_and(stays) {
                 continue;
             }
             if is_new_lab || lab.is_some_and(is_solved_now) && (is_source || !is_there) {
-                self.check_path(item)?;
-                plan.write.push(item);
+                self.ensure_vacant(item)?;
+                plan.to_write.push(item);
             } else if self.unedited.contains(path) {
-                plan.write.push(item);
+                plan.to_write.push(item);
             } else if let Some(hash) = handed_out {
                 let is_code = is_there && is_source && lab.is_some();
-                if is_code && git::hash(self.folder, &item.contents)? != *hash {
-                    plan.kept.push(path);
+                if is_code && git::hash_object(self.folder, &item.contents)? != *hash {
+                    plan.edited_outdated.push(path);
                 }
             } else if !is_there && path == Path::new(settings::IGNORE_FILE) {
-                plan.write.push(item);
+                plan.to_write.push(item);
             } else if !is_there && lab.is_some() && self.has_skeleton_of(new, lab) {
-                self.check_path(item)?;
-                plan.write.push(item);
+                self.ensure_vacant(item)?;
+                plan.to_write.push(item);
             }
         }
         let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
         let gone = self.unedited.iter().map(PathBuf::as_path).filter(is_gone);
-        plan.remove = gone.filter(|path| lab_of(path).is_some_and(is_solved_now)).collect();
+        plan.to_remove = gone.filter(|path| lab_of(path).is_some_and(is_solved_now)).collect();
         Ok(plan)
     }
 
@@ -350,7 +354,7 @@ impl OldWorkspace<'_> {
 }
 
 /// Removes a file, and the folders that become empty.
-fn remove(folder: &Path, name: &Path) -> Result<(), String> {
+fn remove_and_prune(folder: &Path, name: &Path) -> Result<(), String> {
     let path = folder.join(name);
     // A folder at this path belongs to the user.
     if path.is_file() {

@@ -20,12 +20,14 @@ pub(crate) struct Translator<'a> {
 impl Translator<'_> {
     /// Translates the file that defines the tests of a module.
     pub(crate) fn translate_tests(self, module: &str, text: &str) -> String {
-        self.replace(text, |lab, name, _| self.edition.test_name(lab, &format!("{module}::{name}")))
+        self.replace_names(text, |lab, name, _| {
+            self.edition.test_name(lab, &format!("{module}::{name}"))
+        })
     }
 
     /// Translates a text that mentions tests, so that it names this year's variant of each.
     pub(crate) fn translate(self, modules: &ModuleMap, text: &str) -> String {
-        self.replace(text, |lab, name, before| {
+        self.replace_names(text, |lab, name, before| {
             let (first, last) = split(name);
             let parts = self.edition.parts_and_helpers(lab).filter(|part| part.word == last);
             let variant =
@@ -43,7 +45,7 @@ impl Translator<'_> {
 
     /// Replaces the names in one pass, so that none is replaced twice. `test` translates a
     /// test, and may change the text before it.
-    fn replace(self, text: &str, test: impl Fn(&Lab, &str, &mut String) -> String) -> String {
+    fn replace_names(self, text: &str, test: impl Fn(&Lab, &str, &mut String) -> String) -> String {
         let with_words = |text: String, lab: &&Lab| self.edition.with_words(lab, &text);
         let text = self.labs.iter().fold(text.to_owned(), with_words);
         let mut replaced = String::with_capacity(text.len());
@@ -74,7 +76,7 @@ impl Translator<'_> {
 mod tests {
     use super::*;
 
-    fn prose(year: u16, labs: &str, text: &str) -> String {
+    fn for_year(year: u16, labs: &str, text: &str) -> String {
         let labs: Vec<_> = labs.split(' ').filter_map(Lab::of).collect();
         let modules = [("figure_8_2C", "persistence"), ("figure_8_2025", "variants")];
         let modules = modules.map(|(test, module)| (("raft", test.into()), module.into())).into();
@@ -83,21 +85,21 @@ mod tests {
 
     #[test]
     fn only_the_names_of_these_labs_change() {
-        assert_eq!(prose(2024, "raft", "(2A), called 3A to 3D"), "(3A), called 3A to 3D");
-        assert_eq!(prose(2024, "raft kvraft", "2A 3A election_2A"), "3A 4A election_3A");
-        assert_eq!(prose(2024, "", "2A"), "2A");
+        assert_eq!(for_year(2024, "raft", "(2A), called 3A to 3D"), "(3A), called 3A to 3D");
+        assert_eq!(for_year(2024, "raft kvraft", "2A 3A election_2A"), "3A 4A election_3A");
+        assert_eq!(for_year(2024, "", "2A"), "2A");
         let others = "lab 2: 0x2A 12A 2AB Test82A";
-        assert_eq!(prose(2024, "raft", others), others);
-        assert_eq!(prose(2024, "shardkv", "static_shards_4B, 4B"), "static_shards_5A, 5B");
+        assert_eq!(for_year(2024, "raft", others), others);
+        assert_eq!(for_year(2024, "shardkv", "static_shards_4B, 4B"), "static_shards_5A, 5B");
         let text = "ShardCtrlerClient, mrcoordinator";
-        assert_eq!(prose(2020, "mapreduce", text), "ShardCtrlerClient, mrmaster");
-        assert_eq!(prose(2020, "shardctrler", text), "ShardMasterClient, mrcoordinator");
+        assert_eq!(for_year(2020, "mapreduce", text), "ShardCtrlerClient, mrmaster");
+        assert_eq!(for_year(2020, "shardctrler", text), "ShardMasterClient, mrcoordinator");
     }
 
     #[test]
     fn prose_names_the_test_variant_of_its_year() {
         let text = "persistence::figure_8_2C, many_elections_2A";
-        assert_eq!(prose(2026, "raft", text), "variants::figure_8_3C, many_elections_3A");
-        assert_eq!(prose(2020, "raft", text), "persistence::figure_8_2C, many_elections_OTHER");
+        assert_eq!(for_year(2026, "raft", text), "variants::figure_8_3C, many_elections_3A");
+        assert_eq!(for_year(2020, "raft", text), "persistence::figure_8_2C, many_elections_OTHER");
     }
 }

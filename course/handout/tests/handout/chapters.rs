@@ -2,13 +2,13 @@
 
 use std::fs;
 
-use crate::support::{Workspace, kit};
+use crate::support::{Workspace, repo_root};
 
-const MAX_WORDS: usize = 3500;
+const MAX_INTRO_WORDS: usize = 3500;
 
 const MAX_WORDS_BEFORE_PLAN: usize = 330;
 
-/// The files that a student reads whole. The chapter's table of Go names leads to `from-go.md`.
+/// The files that a student reads in full. The chapter's table of Go names links to `from-go.md`.
 const REQUIRED_READING: [&str; 5] = [
     "README.md",
     "book/src/introduction.md",
@@ -22,7 +22,7 @@ fn word_count(text: &str) -> usize {
 }
 
 #[test]
-fn few_words_come_before_the_first_line_of_raft() {
+fn required_reading_for_raft_is_short() {
     for year in [2023, 2026] {
         let workspace = Workspace::new(&format!("--year {year} --lab raft"));
         let chapter = workspace.read("book/src/labs/raft-2a.md");
@@ -32,7 +32,7 @@ fn few_words_come_before_the_first_line_of_raft() {
         let (_, rules) = chapter.split_once("\n## The rules").expect("the chapter has rules");
         let (rules, _) = rules.split_once("\n#").expect("a heading follows the rules");
         let total = word_count(through_step_1) + word_count(rules) + in_files;
-        assert!(total <= MAX_WORDS, "{year}: {total} words; move some to a later step");
+        assert!(total <= MAX_INTRO_WORDS, "{year}: {total} words; move some to a later step");
     }
 }
 
@@ -47,7 +47,7 @@ fn the_readme_begins_with_the_first_test_of_the_chapter() {
 /// Returns the name and the text of each lab's chapter.
 fn chapters() -> Vec<(String, String)> {
     let mut chapters = Vec::new();
-    for entry in fs::read_dir(kit().join("book/src/labs")).unwrap().map(Result::unwrap) {
+    for entry in fs::read_dir(repo_root().join("book/src/labs")).unwrap().map(Result::unwrap) {
         if let Some(name) = entry.file_name().to_str().unwrap().strip_suffix(".md") {
             chapters.push((name.to_owned(), fs::read_to_string(entry.path()).unwrap()));
         }
@@ -68,7 +68,7 @@ fn a_chapter_opens_with_a_picture_and_a_command_and_soon_has_its_plan() {
     }
 }
 
-/// Markdown shows only the first number of a list as it is written, and counts on from there.
+/// Markdown honours only a list's first number, and renumbers the other items.
 #[test]
 fn a_page_shows_each_rule_with_its_own_number() {
     for (name, text) in chapters() {
@@ -88,7 +88,7 @@ fn a_page_shows_each_rule_with_its_own_number() {
 }
 
 #[test]
-fn pictures_have_the_words_of_their_year() {
+fn diagrams_use_the_years_terminology() {
     let workspace = Workspace::new("--year 2020");
     let picture = workspace.read("book/src/labs/mapreduce.svg");
     assert!(picture.contains(">master<") && !picture.contains("coordinator"));

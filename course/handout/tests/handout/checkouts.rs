@@ -5,7 +5,7 @@ use std::path::Path;
 
 use handout::contents::Handout;
 
-use crate::support::{Workspace, handout, kit};
+use crate::support::{Workspace, repo_root, run_handout};
 
 /// Copies files as Git for Windows writes them: with CR LF, and without permissions.
 fn copy_with_crlf(from: &Path, to: &Path) {
@@ -22,12 +22,12 @@ fn copy_with_crlf(from: &Path, to: &Path) {
 #[test]
 fn a_kit_without_git_or_permissions_and_with_crlf_gives_the_same_files() {
     let download = tempfile::tempdir().unwrap();
-    copy_with_crlf(kit(), download.path());
+    copy_with_crlf(repo_root(), download.path());
     fs::create_dir_all(download.path().join("target")).unwrap();
     fs::write(download.path().join("target/ignored"), "").unwrap();
     assert!(handout::git::files(download.path()).unwrap().iter().all(|f| !f.starts_with("target")));
 
-    let [expected, found] = [kit(), download.path()].map(|kit| {
+    let [expected, found] = [repo_root(), download.path()].map(|kit| {
         let mut items = Handout::of_all_labs().items(kit).unwrap();
         items.sort_by(|a, b| a.path.cmp(&b.path));
         items
@@ -50,6 +50,6 @@ fn a_workspace_with_crlf_takes_an_update() {
     // Older workspaces do not have this file.
     workspace.git("rm --quiet .gitattributes");
     copy_with_crlf(&workspace.root(), &workspace.root());
-    assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     assert!(!workspace.read("scripts/lab").contains('\r'));
 }

@@ -10,11 +10,11 @@ const KIT_WORKFLOWS: [&str; 2] = [
 const DSTEST_MANUAL: &str = include_str!("../../../../docs/dstest.md");
 
 /// GitHub's actions, each with its first version for Node 24.
-const MIN_VERSIONS: [(&str, u32); 3] =
+const MIN_ACTION_VERSIONS: [(&str, u32); 3] =
     [("checkout", 5), ("upload-artifact", 6), ("download-artifact", 7)];
 
 #[test]
-fn workflows_and_the_container_fit_their_platforms() {
+fn workflows_and_dev_container_are_configured_correctly() {
     let workspace = Workspace::new("");
     let labs_yml = workspace.read(".github/workflows/labs.yml");
     let workflows = [KIT_WORKFLOWS[0], KIT_WORKFLOWS[1], &labs_yml];
@@ -24,7 +24,8 @@ fn workflows_and_the_container_fit_their_platforms() {
     for workflow in workflows.into_iter().chain([DSTEST_MANUAL]) {
         for (_, action) in workflow.lines().filter_map(|line| line.split_once("uses: actions/")) {
             let (name, version) = action.split_once("@v").expect("an action has a version");
-            let (_, first) = MIN_VERSIONS.iter().find(|(known, _)| *known == name).expect(name);
+            let (_, first) =
+                MIN_ACTION_VERSIONS.iter().find(|(known, _)| *known == name).expect(name);
             assert!(version.parse::<u32>().unwrap() >= *first, "{action}");
         }
     }

@@ -10,36 +10,37 @@ use handout::edition::Edition;
 use handout::links::resolve;
 use handout::sources::tests_of;
 
-use crate::support::kit;
+use crate::support::repo_root;
 
 /// The files of a workspace, and the tests of its labs.
-struct Files {
+struct WorkspaceFiles {
     edition: &'static Edition,
-    texts: BTreeMap<String, String>,
+    contents: BTreeMap<String, String>,
     tests: BTreeMap<String, Vec<String>>,
 }
 
-impl Files {
+impl WorkspaceFiles {
     fn new(edition: &'static Edition, labs: &[String]) -> Self {
         let handout = Handout { edition, labs: edition.choose(labs).unwrap(), solved: Vec::new() };
-        let mut files = Files { edition, texts: BTreeMap::new(), tests: BTreeMap::new() };
-        for item in handout.items(kit()).unwrap() {
+        let mut files =
+            WorkspaceFiles { edition, contents: BTreeMap::new(), tests: BTreeMap::new() };
+        for item in handout.items(repo_root()).unwrap() {
             let text = String::from_utf8_lossy(&item.contents).into_owned();
             let path = item.path.to_str().unwrap().replace('\\', "/");
             if let Some((lab, _)) = path.split_once("/tests/") {
                 files.tests.entry(lab.to_owned()).or_default().extend(tests_of(&item.path, &text));
             }
-            files.texts.insert(path, text);
+            files.contents.insert(path, text);
         }
         files
     }
 
     fn has(&self, path: &Path) -> bool {
-        self.texts.keys().any(|file| Path::new(file).starts_with(path))
+        self.contents.keys().any(|file| Path::new(file).starts_with(path))
     }
 
     /// Returns the differences between the parts and `course.toml`.
-    fn wrong_parts(&self) -> Vec<String> {
+    fn part_mismatches(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for part in &self.edition.parts {
             let (package, filter) = (self.edition.package(part.lab), part.filter());
@@ -58,9 +59,9 @@ impl Files {
     }
 
     /// Returns the outputs of whole parts whose tests differ from those in `course.toml`.
-    fn wrong_outputs(&self) -> Vec<String> {
+    fn output_mismatches(&self) -> Vec<String> {
         let mut wrong = Vec::new();
-        let pages = self.texts.iter().filter(|(path, _)| path.starts_with("book/"));
+        let pages = self.contents.iter().filter(|(path, _)| path.starts_with("book/"));
         let book = String::from_iter(pages.map(|(_, text)| text.as_str()));
         for part in &self.edition.parts {
             let filter = part.filter();
@@ -98,7 +99,7 @@ impl Files {
             chapters.dedup();
             chapters.pop();
             for chapter in chapters {
-                let text = self.texts.get(&format!("book/src/labs/{chapter}.md"));
+                let text = self.contents.get(&format!("book/src/labs/{chapter}.md"));
                 if text.is_some_and(|text| text.contains(&format!("-p {} _X", lab.package))) {
                     wrong.push(format!("{chapter}: _X needs the later parts"));
                 }
@@ -111,7 +112,7 @@ impl Files {
     fn vacuous_tests(&self) -> Vec<String> {
         let mut wrong = Vec::new();
         for (path, text) in
-            self.texts.iter().filter(|(path, _)| path.split('/').nth(1) == Some("tests"))
+            self.contents.iter().filter(|(path, _)| path.split('/').nth(1) == Some("tests"))
         {
             for test in text.split("#[test]").skip(1) {
                 let (_, function) = test.split_once("fn ").unwrap();
@@ -125,7 +126,7 @@ impl Files {
         wrong
     }
 
-    /// Returns whether a command that begins with these words finds what it names.
+    /// Returns whether the package, test or script that a command refers to exists.
     fn command_works(&self, words: &[&str]) -> bool {
         let is_placeholder = |word: &str| ["LAB", "FILTER", "NAME"].contains(&word);
         let is_tag = |word: &&&str| matches!(word.as_bytes(), [b'1'..=b'5', b'A'..=b'E']);
@@ -161,7 +162,7 @@ impl Files {
     /// Returns the broken commands and links in the pages and the labs' sources.
     fn broken_references(&self) -> Vec<String> {
         let mut wrong = Vec::new();
-        for (page, text) in &self.texts {
+        for (page, text) in &self.contents {
             let is_lab_file = self.tests.contains_key(page.split('/').next().unwrap());
             if !page.ends_with(".md") && !is_lab_file {
                 continue;
@@ -197,11 +198,11 @@ fn parts_commands_and_links_work_in_each_year() {
     let some = some.map(|(year, lab)| (Edition::of(year).unwrap(), Some(lab.to_owned())));
     let mut wrong: BTreeMap<String, Vec<u16>> = BTreeMap::new();
     for (edition, lab) in whole.chain(some) {
-        let files = Files::new(edition, lab.as_slice());
+        let files = WorkspaceFiles::new(edition, lab.as_slice());
         let mistakes = [
-            files.wrong_parts(),
+            files.part_mismatches(),
             files.broken_references(),
-            files.wrong_outputs(),
+            files.output_mismatches(),
             files.premature_torture_runs(),
             files.vacuous_tests(),
         ];

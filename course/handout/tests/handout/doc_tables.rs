@@ -3,11 +3,11 @@
 use handout::course::{COURSE, Lab, leaf};
 use handout::edition::Edition;
 
-use crate::support::{handout_output, kit};
+use crate::support::{handout_output, repo_root};
 
 #[track_caller]
 fn assert_file_contains(file: &str, table: &str) {
-    let text = std::fs::read_to_string(kit().join(file)).unwrap().replace("\r\n", "\n");
+    let text = std::fs::read_to_string(repo_root().join(file)).unwrap().replace("\r\n", "\n");
     assert!(text.contains(table), "{file} must contain:\n{table}");
 }
 
@@ -47,7 +47,7 @@ fn the_book_has_the_parts_of_each_year() {
 }
 
 #[test]
-fn the_sample_has_the_points_of_the_course() {
+fn sample_points_file_matches_course_toml() {
     let mut tables = String::new();
     for lab in COURSE.labs {
         tables += &format!("\n[{}]\n", lab.package);

@@ -1,4 +1,5 @@
-//! The labs of a workspace get the facades, and an update never mixes code with and without them.
+//! Checks that labs get the simulator's drop-in crates (facades), and that an update never mixes
+//! code with and without them.
 
 use std::fs;
 use std::process::Command;
@@ -6,7 +7,7 @@ use std::process::Command;
 use serde_json::Value;
 use toml_edit::DocumentMut;
 
-use crate::support::{Workspace, handout};
+use crate::support::{Workspace, run_handout};
 use crate::update::make_outdated;
 
 const FACADES: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parking_lot", "rand"];
@@ -30,10 +31,10 @@ fn without_facades(manifest: &str) -> String {
 
 /// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
 fn old_workspace() -> Workspace {
-    as_before_labstd(Workspace::new("--lab kvraft"))
+    downgrade_to_pre_labstd(Workspace::new("--lab kvraft"))
 }
 
-fn as_before_labstd(workspace: Workspace) -> Workspace {
+fn downgrade_to_pre_labstd(workspace: Workspace) -> Workspace {
     let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
     record.as_object_mut().unwrap().remove("before_labstd");
     record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
@@ -139,7 +140,7 @@ fn a_solution_replaces_an_older_lab_unless_it_bypasses_a_facade() {
     let manifest = workspace.read("raft/Cargo.toml");
     let real = manifest.replace("[dependencies]", "[dependencies]\nrand = '0.8'");
     workspace.write("raft/Cargo.toml", &real);
-    let (status, message) = handout(&workspace.root(), "--update --with-solution raft");
+    let (status, message) = run_handout(&workspace.root(), "--update --with-solution raft");
     assert_eq!((status, workspace.has("kit/labstd")), (Some(2), false));
     assert!(message.contains("replace `rand` there with `rand.workspace = true`"), "{message}");
 
@@ -153,7 +154,7 @@ fn a_solution_replaces_an_older_lab_unless_it_bypasses_a_facade() {
 }
 
 #[test]
-fn an_edited_manifest_gets_the_names_that_it_lacks() {
+fn an_edited_manifest_gets_missing_facades() {
     let workspace = old_workspace();
     let own = workspace.read("raft/Cargo.toml");
     let own = own.replace("[dependencies]", "[dependencies]\nparking_lot = '0.12'");
@@ -174,7 +175,8 @@ fn an_edited_manifest_gets_the_names_that_it_lacks() {
 #[test]
 fn an_old_solution_stays_if_it_has_other_files_than_the_new_one() {
     for has_other_file in [false, true] {
-        let workspace = as_before_labstd(Workspace::new("--lab kvraft --with-solution raft"));
+        let workspace =
+            downgrade_to_pre_labstd(Workspace::new("--lab kvraft --with-solution raft"));
         if has_other_file {
             let name = "raft/src/older.rs";
             workspace.write(name, OLD_TEXT);
@@ -210,7 +212,7 @@ fn an_update_switches_nothing_on_unless_it_is_asked() {
 }
 
 #[test]
-fn an_update_leaves_out_print_while_a_glob_would_not_compile() {
+fn glob_import_of_std_keeps_the_print_feature_off() {
     let workspace = Workspace::new("--lab raft");
     for (code, has_print) in [("use std::{io, *};", false), ("use std::io::*;", true)] {
         workspace.write("raft/src/mine.rs", code);

@@ -5,9 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use crate::support::{Workspace, kit};
+use crate::support::{Workspace, repo_root};
 
-/// Settings that students have. Each changes what a plain `git pull` does.
+/// Common Git settings that affect a plain `git pull`.
 const GIT_CONFIGS: [&str; 3] = ["pull.rebase=true", "pull.ff=only", "color.ui=never"];
 
 /// What a student has done before the update.
@@ -22,7 +22,7 @@ enum Edits {
 
 /// Returns the handbook's commands for pulling an update, including the given table row's.
 fn handbook_commands(row: Option<&str>) -> Vec<String> {
-    let page = fs::read_to_string(kit().join("book/src/updates.md")).unwrap();
+    let page = fs::read_to_string(repo_root().join("book/src/updates.md")).unwrap();
     let section = page.split("\n## ").find(|text| text.starts_with("Pull an update")).unwrap();
     let command = |line: &str| match row {
         _ if line.starts_with("git ") => Some(line.to_owned()),
@@ -34,13 +34,12 @@ fn handbook_commands(row: Option<&str>) -> Vec<String> {
     section.lines().filter_map(command).collect()
 }
 
-/// A student's clone.
-struct Student(PathBuf);
+struct StudentClone(PathBuf);
 
-impl Student {
-    /// Clones the instructor's workspace, without the folders that only cost time.
+impl StudentClone {
+    /// Clones the instructor's workspace, sparsely to save time.
     fn new(course: &Workspace, name: &str, config: &str, edits: Edits, commits: bool) -> Self {
-        let student = Student(course.root().with_file_name(name));
+        let student = StudentClone(course.root().with_file_name(name));
         fs::create_dir(&student.0).unwrap();
         student.run_ok(&format!("git clone --shared --sparse --config {config} ../labs ."));
         student.run_ok("git sparse-checkout set raft");
@@ -110,13 +109,13 @@ fn raft_files(workspace: &Path) -> BTreeMap<PathBuf, String> {
     paths.map(file).collect()
 }
 
-fn publish(course: &Workspace) {
+fn commit_update(course: &Workspace) {
     course.git("add --all");
     course.git("-c user.name=labs -c user.email=l@x commit --no-gpg-sign --message Update");
 }
 
 #[test]
-fn a_student_keeps_the_own_code_or_takes_the_solution() {
+fn a_student_keeps_their_code_or_takes_the_solution() {
     let course = Workspace::new("--lab raft");
     let mut students = Vec::new();
     for edits in [Edits::Nothing, Edits::Unrelated, Edits::Conflicting] {
@@ -124,12 +123,12 @@ fn a_student_keeps_the_own_code_or_takes_the_solution() {
             for row in ["your own Raft", "the solution"] {
                 let config = GIT_CONFIGS[students.len() % GIT_CONFIGS.len()];
                 let name = format!("{edits:?}, {commits}, {row}");
-                students.push((Student::new(&course, &name, config, edits, commits), row));
+                students.push((StudentClone::new(&course, &name, config, edits, commits), row));
             }
         }
     }
     course.update("--with-solution raft");
-    publish(&course);
+    commit_update(&course);
     let solution = raft_files(&course.root());
     for (student, row) in students {
         let own = raft_files(&student.0);
@@ -143,17 +142,17 @@ fn a_student_keeps_the_own_code_or_takes_the_solution() {
 }
 
 #[test]
-fn a_student_gets_a_fix_and_ends_conflicts() {
+fn a_student_pulls_a_fix_and_resolves_conflicts() {
     let course = Workspace::new("--lab raft");
     let student =
-        |name, edits, commits| Student::new(&course, name, GIT_CONFIGS[2], edits, commits);
+        |name, edits, commits| StudentClone::new(&course, name, GIT_CONFIGS[2], edits, commits);
     let unrelated = [student("a", Edits::Unrelated, false), student("b", Edits::Unrelated, true)];
     let with_crate = student("c", Edits::Unrelated, true);
     with_crate.write("Cargo.lock", "# with my crate\n");
     let conflicting = student("d", Edits::Conflicting, true);
     course.write("raft/src/raft.rs", "// fixed\n");
     course.write("Cargo.lock", "# newer\n");
-    publish(&course);
+    commit_update(&course);
 
     let mut expected = raft_files(&course.root());
     expected.insert("raft/src/mine.rs".into(), "// my log\n".to_owned());

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use crate::support::{handout, kit};
+use crate::support::{repo_root, run_handout};
 
 #[test]
 fn invalid_input_gives_a_one_line_error() {
@@ -11,7 +11,7 @@ fn invalid_input_gives_a_one_line_error() {
     let full = scratch.path().join("full");
     fs::create_dir(&full).unwrap();
     fs::write(full.join("notes"), "").unwrap();
-    let inside = kit().join("target/handout-test");
+    let inside = repo_root().join("target/handout-test");
     let below = scratch.path().join("missing/new");
     for (folder, arguments, message) in [
         (&full, "", "is not empty: choose a new folder\n"),
@@ -26,7 +26,7 @@ fn invalid_input_gives_a_one_line_error() {
         (&new, "--with-solution x", "2023 has no lab `x`"),
         (&new, "--with-solution shardtxn", "shardtxn has no solution for handouts"),
     ] {
-        let (status, output) = handout(folder, arguments);
+        let (status, output) = run_handout(folder, arguments);
         assert_eq!((status, output.lines().count()), (Some(2), 1), "{arguments}: {output}");
         assert!(output.contains(message), "{arguments}: {output}");
     }
@@ -36,7 +36,7 @@ fn invalid_input_gives_a_one_line_error() {
 
 #[cfg(unix)]
 #[test]
-fn a_folder_without_write_permission_is_named() {
+fn unwritable_folder_is_reported() {
     use std::os::unix::fs::PermissionsExt;
 
     let scratch = tempfile::tempdir().unwrap();
@@ -45,6 +45,6 @@ fn a_folder_without_write_permission_is_named() {
         // Skip this check for root, because root can write to every folder.
         return;
     }
-    let (status, output) = handout(&scratch.path().join("labs"), "");
+    let (status, output) = run_handout(&scratch.path().join("labs"), "");
     assert_eq!((status, output.lines().count()), (Some(2), 1), "{output}");
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-use crate::support::kit;
+use crate::support::repo_root;
 
 /// Uses an item of each list in `clippy.toml`.
 const CODE_WITH_REAL_STD: &str = "
@@ -22,7 +22,7 @@ fn clippy_flags_real_std_items_and_suggests_labstd() {
     let folder = tempfile::tempdir().unwrap();
     let write = |name: &str, text: &str| fs::write(folder.path().join(name), text).unwrap();
     write("Cargo.toml", "[package]\nname = \"ported\"\nedition = \"2024\"\n[workspace]\n");
-    write("clippy.toml", &fs::read_to_string(kit().join("clippy.toml")).unwrap());
+    write("clippy.toml", &fs::read_to_string(repo_root().join("clippy.toml")).unwrap());
     fs::create_dir(folder.path().join("src")).unwrap();
     write("src/lib.rs", CODE_WITH_REAL_STD);
     let mut cargo = Command::new(env!("CARGO"));

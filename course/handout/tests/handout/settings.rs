@@ -1,10 +1,10 @@
-//! Students can log, print and use the aliases in every workspace.
+//! Tests a generated workspace's dependencies, lints, build profiles and Cargo aliases.
 
 use std::fs;
 
 use toml_edit::DocumentMut;
 
-use crate::support::{Workspace, handout};
+use crate::support::{Workspace, run_handout};
 
 const CARGO_CONFIG: &str = ".cargo/config.toml";
 
@@ -41,7 +41,7 @@ fn tests_keep_the_dependencies_of_the_releases() {
 }
 
 #[test]
-fn only_an_older_raft_has_the_crates_for_clients() {
+fn only_legacy_raft_manifests_keep_service_test_deps() {
     const RAFT_MANIFEST: &str = "raft/Cargo.toml";
     let workspace = Workspace::new("--lab kvraft");
     let fresh = workspace.read(RAFT_MANIFEST);
@@ -49,7 +49,7 @@ fn only_an_older_raft_has_the_crates_for_clients() {
     workspace.update("");
     assert_eq!(workspace.read(RAFT_MANIFEST), fresh);
 
-    // An update may replace a manifest that is as a release has handed it out.
+    // An update may replace an unedited manifest from an earlier release.
     let older = "[dev-dependencies]\nporcupine.workspace = true\ntester.workspace = true\n";
     workspace.write(RAFT_MANIFEST, older);
     let hash = workspace.git(&format!("hash-object {RAFT_MANIFEST}"));
@@ -76,9 +76,10 @@ fn the_profile_names_only_packages_of_the_smallest_workspace() {
 }
 
 #[test]
-fn an_update_adds_log_and_the_aliases_to_the_lines_of_the_student() {
+fn an_update_adds_log_and_aliases_to_edited_files() {
     let workspace = Workspace::new("--lab kvraft");
-    let update = || assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    let update =
+        || assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     let aliases = workspace.read(CARGO_CONFIG);
     assert!(aliases.contains("--features lab --bin lab") && !aliases.contains("bughunt"));
     fs::remove_dir_all(workspace.root().join(".cargo")).unwrap();
@@ -107,7 +108,7 @@ fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
     let workspace = Workspace::new("--lab mapreduce");
     let fresh = read_toml(&workspace, "mapreduce/Cargo.toml");
     workspace.write("mapreduce/Cargo.toml", "[dev-dependencies]\ntempfile.workspace = true\n");
-    assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     for manifest in [fresh, read_toml(&workspace, "mapreduce/Cargo.toml")] {
         for name in ["serde_json", "tempfile"] {
             assert!(manifest["dependencies"].get(name).is_some(), "{name}: {manifest}");

@@ -1,9 +1,9 @@
-//! A workspace for students contains no part of a solution.
+//! Checks that no solution code leaks into a student workspace.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
-use crate::support::{Workspace, kit};
+use crate::support::{Workspace, repo_root};
 
 /// The folders with solutions and seeded bugs, except those in [`EDITION_DIRS`].
 const SOLUTION_DIRS: [&str; 10] = [
@@ -83,15 +83,16 @@ fn code_files(folder: &Path) -> Vec<PathBuf> {
 
 /// Returns the folders with solutions and seeded bugs.
 fn solution_folders() -> Vec<PathBuf> {
-    let labs =
-        EDITION_DIRS.iter().flat_map(|edition| std::fs::read_dir(kit().join(edition)).unwrap());
+    let labs = EDITION_DIRS
+        .iter()
+        .flat_map(|edition| std::fs::read_dir(repo_root().join(edition)).unwrap());
     let edition_dirs = labs.map(|lab| lab.unwrap().path().join("src"));
-    SOLUTION_DIRS.iter().map(|folder| kit().join(folder)).chain(edition_dirs).collect()
+    SOLUTION_DIRS.iter().map(|folder| repo_root().join(folder)).chain(edition_dirs).collect()
 }
 
 /// Returns whether a line could give something away. Imports, declarations of
 /// functions, comments and lone brackets give nothing away.
-fn is_revealing(line: &str) -> bool {
+fn could_leak_solution(line: &str) -> bool {
     let starts = ["\"", "//", "use ", "pub ", "fn ", "impl ", "mod ", "#[", "@@", "---", "+++"];
     line.len() > 8 && !starts.iter().any(|start| line.starts_with(start)) && !is_declaration(line)
 }
@@ -118,8 +119,9 @@ fn declared_item(line: &str) -> Option<&str> {
 
 /// Returns each group of consecutive lines that could give something away.
 fn line_windows(path: &Path) -> Vec<String> {
-    let given =
-        PROVIDED_ITEMS.iter().find(|(file, _)| path.ends_with(file) && !path.starts_with(kit()));
+    let given = PROVIDED_ITEMS
+        .iter()
+        .find(|(file, _)| path.ends_with(file) && !path.starts_with(repo_root()));
     let given: Vec<&str> = given.iter().flat_map(|(_, items)| items.split(' ')).collect();
     let text = std::fs::read_to_string(path).unwrap();
     let mut item = "";
@@ -127,7 +129,7 @@ fn line_windows(path: &Path) -> Vec<String> {
         text.lines().map(|line| line.trim_start_matches(['+', ' ']).trim()).collect();
     lines.retain(|line| {
         item = declared_item(line).unwrap_or(item);
-        is_revealing(line) && !given.contains(&item)
+        could_leak_solution(line) && !given.contains(&item)
     });
     lines.windows(MIN_LEAK_LINES).map(|run| run.join("\n")).collect()
 }
@@ -136,7 +138,7 @@ fn line_windows(path: &Path) -> Vec<String> {
 fn no_lines_of_a_solution_are_handed_out() {
     let mut solutions = HashMap::new();
     let sources = solution_folders().into_iter().flat_map(|folder| code_files(&folder));
-    for path in sources.filter(|path| !path.starts_with(kit().join(MR_CLI_DIR))) {
+    for path in sources.filter(|path| !path.starts_with(repo_root().join(MR_CLI_DIR))) {
         solutions.extend(line_windows(&path).into_iter().map(|run| (run, path.clone())));
     }
     let mut leaks = Vec::new();

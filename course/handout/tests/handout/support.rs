@@ -8,15 +8,14 @@ use std::sync::{Arc, Mutex, OnceLock};
 
 use tempfile::TempDir;
 
-/// Returns the root of this repository.
-pub(crate) fn kit() -> &'static Path {
+pub(crate) fn repo_root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
 /// Runs `handout`, and returns its exit status and stderr.
-pub(crate) fn handout(folder: &Path, arguments: &str) -> (Option<i32>, String) {
+pub(crate) fn run_handout(folder: &Path, arguments: &str) -> (Option<i32>, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_handout"));
-    // In the background, Git would change a new repository while it is copied.
+    // Background maintenance would modify a new repository while it is being copied.
     command.env("GIT_CONFIG_COUNT", "1");
     command.env("GIT_CONFIG_KEY_0", "maintenance.auto").env("GIT_CONFIG_VALUE_0", "false");
     let output = command.arg(folder).args(arguments.split_whitespace()).output().unwrap();
@@ -29,7 +28,7 @@ pub(crate) fn handout_output(arguments: &str) -> String {
     String::from_utf8(command.args(arguments.split(' ')).output().unwrap().stdout).unwrap()
 }
 
-/// A file or folder in memory. Nothing would remove a shared folder after the last test.
+/// An in-memory file or folder. A shared folder on disk would never be cleaned up.
 enum FileTree {
     File(Vec<u8>, Permissions),
     Folder(Vec<(PathBuf, FileTree)>),
@@ -75,7 +74,7 @@ impl Workspace {
         let root = workspace.root();
         let written = Arc::clone(CACHE.lock().unwrap().entry(arguments.to_owned()).or_default());
         let original = written.get_or_init(|| {
-            assert_eq!(handout(&root, arguments), (Some(0), String::new()), "{arguments}");
+            assert_eq!(run_handout(&root, arguments), (Some(0), String::new()), "{arguments}");
             FileTree::read(&root)
         });
         if !root.exists() {

@@ -1,9 +1,9 @@
-//! `--update` replaces the kit's files and no others.
+//! Checks that `handout --update` refreshes a workspace without losing the student's work.
 
 use handout::record::Record;
 use serde_json::{Map, Value};
 
-use crate::support::{Workspace, handout, handout_output};
+use crate::support::{Workspace, handout_output, run_handout};
 
 /// Changes a file and its recorded hash, as if it came from an older kit.
 pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
@@ -25,14 +25,14 @@ fn an_update_keeps_the_files_of_the_student() {
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     workspace.write("raft/src/log.rs", "// my own file\n");
     make_outdated(&workspace, "kit/tester/src/lib.rs");
-    assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), newest);
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
     assert_eq!(workspace.read("raft/src/log.rs"), "// my own file\n");
 }
 
 #[test]
-fn check_kept_has_the_parameters_that_a_workspace_uses() {
+fn an_update_preserves_the_signature_of_check_kept() {
     let harness = "shardctrler/tests/shardctrler/harness.rs";
     let of_1367befd = "pub(crate) fn check_kept(more: &Config, fewer: &Config) {}";
     let of_a4c7f734 = "pub(crate) fn check_kept(clerk: &Clerk, more: &Config, fewer: &Config) {}";
@@ -58,7 +58,7 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
     let workspace = Workspace::new("--lab raft");
     make_outdated(&workspace, "kit/tester/src/lib.rs");
     workspace.write("kit/labrt/src/lib.rs", "// changed\n");
-    let (status, message) = handout(&workspace.root(), "--update");
+    let (status, message) = run_handout(&workspace.root(), "--update");
     assert_eq!(status, Some(2));
     assert!(message.starts_with("error: kit/labrt/src/lib.rs belongs to the kit"), "{message}");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), "an older text\n", "nothing was changed");
@@ -84,10 +84,10 @@ fn the_records_of_the_releases_are_read() {
 
         workspace.write(".handout.json", stored);
         workspace.write("rustfmt.toml", "# changed\n");
-        let (_, message) = handout(&workspace.root(), "--update");
+        let (_, message) = run_handout(&workspace.root(), "--update");
         assert!(message.starts_with("error: rustfmt.toml belongs to the kit"), "{message}");
         workspace.git("checkout rustfmt.toml");
-        assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+        assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
         let start = "{\n  \"format\": 1,\n  \"year\": 2024,\n  \"labs\": [\n    \"raft\"\n  ],";
         assert!(workspace.read(".handout.json").starts_with(start));
     }
@@ -107,7 +107,7 @@ fn the_command_lines_of_the_releases_work() {
 fn a_record_of_a_later_format_is_refused() {
     let workspace = Workspace::new("--lab raft");
     workspace.write(".handout.json", r#"{"format": 2, "editions": []}"#);
-    let (status, message) = handout(&workspace.root(), "--update");
+    let (status, message) = run_handout(&workspace.root(), "--update");
     assert_eq!((status, message.lines().count()), (Some(2), 1), "{message}");
     assert!(message.contains("has the format 2, but"), "{message}");
 }
@@ -128,13 +128,13 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
     workspace.write("docs/notes.md", "my notes\n");
     workspace.write("kit/course.toml", "my plan\n");
 
-    let (status, message) = handout(&root, "--update");
+    let (status, message) = run_handout(&root, "--update");
     assert_eq!(status, Some(2));
     assert!(message.contains("the path of your file kit/course.toml: move"), "{message}");
     assert!(workspace.has("labrt") && !workspace.has("kit/labrt"), "nothing was changed");
 
     std::fs::rename(root.join("kit/course.toml"), root.join("kit/plan")).unwrap();
-    assert_eq!(handout(&root, "--update"), (Some(0), String::new()));
+    assert_eq!(run_handout(&root, "--update"), (Some(0), String::new()));
     assert_eq!(workspace.git("diff --name-only HEAD"), "");
     assert_eq!(workspace.git("ls-files --others"), "docs/notes.md\nkit/plan\n");
     assert!(!workspace.has("labrt"));
@@ -188,7 +188,7 @@ fn a_new_lab_or_solution_replaces_no_work() {
         ("--lab kvraft", "kvraft/src/server.rs"),
         ("--lab shardctrler", "shardctrler"),
     ] {
-        let (status, message) = handout(&workspace.root(), &format!("--update {arguments}"));
+        let (status, message) = run_handout(&workspace.root(), &format!("--update {arguments}"));
         assert_eq!(status, Some(2));
         assert!(message.contains(&format!("your file {file}: move")), "{message}");
         assert_eq!(workspace.git("status --porcelain"), before);
@@ -219,7 +219,7 @@ fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
     for file in ["kit/originals/.README.txt", "raft/.Cargo.toml", "..handout.json"] {
         let obstacle = workspace.root().join(format!("{file}.unfinished"));
         std::fs::create_dir(&obstacle).unwrap();
-        let (status, message) = handout(&workspace.root(), "--update --lab kvraft");
+        let (status, message) = run_handout(&workspace.root(), "--update --lab kvraft");
         assert!(status == Some(2) && message.contains("cannot write"), "{file}: {message}");
         assert!(workspace.read("raft/Cargo.toml").contains("# mine"));
         std::fs::remove_dir(obstacle).unwrap();
@@ -232,7 +232,7 @@ fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
 }
 
 #[test]
-fn an_update_names_a_view_that_the_tests_cannot_see() {
+fn an_update_warns_about_an_unexported_view() {
     let workspace = Workspace::new("--lab kvraft");
     workspace.write("raft/src/lib.rs", "mod raft;\npub use raft::Raft;\n");
     let text = workspace.update("");
@@ -249,6 +249,6 @@ fn an_update_keeps_the_students_tests_and_restores_their_module() {
     assert_eq!(own.map(|name| workspace.read(name)), ["my text\n"; 3]);
 
     workspace.git(&format!("rm -f {module} {example}"));
-    assert_eq!(handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     assert!(workspace.read(module).contains("fn my_example") && !workspace.has(example));
 }

@@ -1,6 +1,6 @@
 //! Checks which files a generated workspace contains.
 
-use crate::support::{Workspace, kit};
+use crate::support::{Workspace, repo_root};
 
 #[test]
 fn each_year_has_its_labs_and_names() {
@@ -29,7 +29,7 @@ fn each_year_has_its_labs_and_names() {
 }
 
 #[test]
-fn the_kit_is_complete_and_its_inner_parts_are_absent() {
+fn a_workspace_has_the_tools_but_no_maintainer_files() {
     let workspace = Workspace::new("");
     for name in ["Cargo.lock", "clippy.toml", "scripts/dstest", "scripts/lab", "kit/course.toml"] {
         assert!(workspace.has(name), "{name}");
@@ -38,7 +38,7 @@ fn the_kit_is_complete_and_its_inner_parts_are_absent() {
         assert!(!workspace.has(name), "{name}");
     }
     for name in ["bughunt.rs", "bin/handbook.rs", "lab/grader", "runner/names/tests.rs"] {
-        assert!(kit().join("scripts/src").join(name).exists(), "{name}");
+        assert!(repo_root().join("scripts/src").join(name).exists(), "{name}");
         assert!(!workspace.has(&format!("scripts/src/{name}")), "{name}");
     }
     assert!(!workspace.read("kit/labrt/src/backtrace.rs").contains("#[test]"));
@@ -72,7 +72,7 @@ fn a_later_lab_can_begin_with_solutions() {
 
 #[test]
 fn given_files_are_copies_that_belong_to_the_student() {
-    let given = kit().join("editions/y2025/shardkv1/src/shardcfg.rs");
+    let given = repo_root().join("editions/y2025/shardkv1/src/shardcfg.rs");
     for arguments in ["", "--with-solution shardkv1"] {
         let workspace = Workspace::new(&format!("--year 2026 --lab shardkv1 {arguments}"));
         let copy = workspace.read("shardkv1/src/shardcfg.rs");
@@ -103,7 +103,7 @@ fn a_workspace_has_only_what_its_student_needs() {
 }
 
 #[test]
-fn the_library_of_mapreduce_has_what_its_year_gave() {
+fn provided_mapreduce_files_depend_on_the_year() {
     for (year, writes_tasks) in [(2015, false), (2018, true)] {
         let workspace = Workspace::new(&format!("--year {year} --lab mapreduce"));
         let tasks = workspace.read("mapreduce-library/src/tasks.rs");
