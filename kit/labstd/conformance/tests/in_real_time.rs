@@ -10,7 +10,7 @@ mod newer_std;
 #[path = "cases/panics.rs"]
 mod panics;
 
-fn check(case: fn()) {
+fn run_case(case: fn()) {
     case();
 }
 

@@ -71,7 +71,7 @@ fn a_wrong_change_breaks_its_rule_X() {
 }
 
 /// Checks the server's state long after a thread started to change it.
-fn check_torn(ctx: &Context) {
+fn check_for_torn_state(ctx: &Context) {
     Faults::new(ctx);
     let cluster = cluster(ctx);
     let server = cluster.node(0).expect("the server runs");
@@ -89,8 +89,8 @@ fn check_torn(ctx: &Context) {
 }
 
 #[test]
-fn a_sweep_stalls_between_two_atomics_X() {
-    let Some(output) = ChildTest::new().run(|| tester::test("Test", check_torn)) else {
+fn fault_injection_stalls_between_two_atomics_X() {
+    let Some(output) = ChildTest::new().run(|| tester::test("Test", check_for_torn_state)) else {
         return;
     };
     output.assert_caught(&[&["the state is torn"], &["a thread of S0 stalls before "]]);

@@ -10,6 +10,6 @@ mod cases;
 #[path = "cases/panics.rs"]
 mod panics;
 
-fn check(case: fn()) {
+fn run_case(case: fn()) {
     case();
 }

@@ -140,7 +140,7 @@ pub trait SeedableRng: Sized {
     /// Creates a generator whose seed comes from another one.
     fn from_rng<R: Rng + ?Sized>(rng: &mut R) -> Self;
 
-    /// Creates a generator whose seed is a random number of the run. This is the name in 0.8.
+    /// Creates a generator seeded from the run's generator. This is its name in 0.8.
     fn from_entropy() -> Self {
         Self::from_rng(&mut crate::rng())
     }

@@ -1,9 +1,9 @@
 //! A drop-in replacement for `rand` 0.10 whose [`rng()`] is seeded by the run. It also provides the
 //! names from versions 0.8 and 0.9.
 //!
-//! These versions give one name to different traits. So here [`Rng`], [`RngExt`] and [`RngCore`]
-//! are one trait with all their methods, and so are the traits for slices in [`seq`]. Where one
-//! path has two signatures, as `SeedableRng::from_rng` has, it is that of 0.10.
+//! These versions use the same names for different traits, so [`Rng`], [`RngExt`] and [`RngCore`]
+//! are merged into one trait, as are the slice traits in [`seq`]. Where signatures conflict, as for
+//! `SeedableRng::from_rng`, 0.10 wins.
 //!
 //! The generator of the operating system is missing, so code that uses it does not compile.
 //! Neither do these idioms of older versions:
@@ -42,12 +42,12 @@ pub mod prelude {
     pub use crate::{CryptoRng, Rng, RngCore, RngExt, SeedableRng, random, thread_rng};
 }
 
-/// Returns a handle to the random numbers of the run.
+/// Returns a handle to the run's random number generator.
 pub fn rng() -> ThreadRng {
     ThreadRng::default()
 }
 
-/// Returns a generator whose seed is a random number of the run.
+/// Returns a new generator seeded from the run's generator.
 pub fn make_rng<R: SeedableRng>() -> R {
     R::from_entropy()
 }

@@ -1,9 +1,8 @@
-//! std's atomics, at which the simulator may switch threads. In a simulation every ordering acts
-//! as `SeqCst`.
+//! Wraps std's atomics so that the simulator can preempt threads at each access. In a simulation,
+//! every ordering acts as `SeqCst`.
 //!
-//! Each type dereferences and converts to std's. If another crate wants std's type in an `Arc`,
-//! take it from `core::sync::atomic`. So must an allocator or a signal handler, where no thread
-//! may be switched.
+//! Each type dereferences and converts to std's. Use `core::sync::atomic` if a crate needs std's
+//! type in an `Arc`, and in allocators and signal handlers, which must not be preempted.
 
 use std::fmt;
 use std::ops::Deref;
@@ -15,7 +14,7 @@ use labrt::preemption::{self, Access};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Defines methods that may change the value.
-macro_rules! write_methods {
+macro_rules! mutating_methods {
     ($($method:ident($($argument:ident: $type:ty),*) -> $result:ty;)+) => {$(
         #[doc = concat!("Like std's `", stringify!($method), "`.")]
         #[inline]
@@ -29,8 +28,8 @@ macro_rules! write_methods {
     )+};
 }
 
-/// Defines a type with what all atomics have. `unset` is the value of a flag that is not set.
-macro_rules! atomic {
+/// Defines an atomic type and its common methods. `unset` is the value of a cleared flag.
+macro_rules! define_atomic {
     ($name:ident $(<$t:ident>)?, $value:ty $(, unset = $unset:literal)?) => {
         #[doc = concat!("A `", stringify!($value), "` that threads share.")]
         #[repr(transparent)]
@@ -65,7 +64,7 @@ macro_rules! atomic {
                 self.0.load(order)
             }
 
-            write_methods! {
+            mutating_methods! {
                 store(value: $value) -> ();
                 swap(value: $value) -> $value;
                 compare_exchange(current: $value, new: $value, success: Ordering)
@@ -165,18 +164,18 @@ macro_rules! atomic {
         impl$(<$t>)? fmt::Debug for $name$(<$t>)? {
             #[inline]
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                // Printing must not change a run, but a view may consist of this text.
+                // Printing must not change a run, but a state view may read the value through
+                // `Debug`.
                 preemption::suspend(|| self.load(Ordering::Relaxed)).fmt(f)
             }
         }
     };
 }
 
-/// Adds what flags and integers have in common.
 macro_rules! bit_ops_and_serde {
     ($name:ident, $value:ty) => {
         impl $name {
-            write_methods! {
+            mutating_methods! {
                 fetch_and(value: $value) -> $value;
                 fetch_nand(value: $value) -> $value;
                 fetch_or(value: $value) -> $value;
@@ -200,11 +199,11 @@ macro_rules! bit_ops_and_serde {
 
 macro_rules! atomic_integers {
     ($($name:ident($value:ty)),+) => {$(
-        atomic!($name, $value);
+        define_atomic!($name, $value);
         bit_ops_and_serde!($name, $value);
 
         impl $name {
-            write_methods! {
+            mutating_methods! {
                 fetch_add(value: $value) -> $value;
                 fetch_sub(value: $value) -> $value;
                 fetch_max(value: $value) -> $value;
@@ -216,12 +215,12 @@ macro_rules! atomic_integers {
 
 atomic_integers!(AtomicI8(i8), AtomicI16(i16), AtomicI32(i32), AtomicI64(i64), AtomicIsize(isize));
 atomic_integers!(AtomicU8(u8), AtomicU16(u16), AtomicU32(u32), AtomicU64(u64), AtomicUsize(usize));
-atomic!(AtomicPtr<T>, *mut T);
-atomic!(AtomicBool, bool, unset = false);
+define_atomic!(AtomicPtr<T>, *mut T);
+define_atomic!(AtomicBool, bool, unset = false);
 bit_ops_and_serde!(AtomicBool, bool);
 
 impl AtomicBool {
-    write_methods! {
+    mutating_methods! {
         fetch_not() -> bool;
     }
 }

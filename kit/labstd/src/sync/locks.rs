@@ -7,22 +7,22 @@ use std::sync::{LockResult, TryLockError, TryLockResult};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, ser};
 
-use super::poison::{Poison, PoisonGuard};
+use super::poison::{PoisonFlag, PoisonGuard};
 
 /// Defines what both locks have in common. `$read` is the method that gives shared access.
-macro_rules! lock {
+macro_rules! define_lock {
     ($(#[$doc:meta])* $lock:ident, $read:ident) => {
         $(#[$doc])*
         #[derive(Default)]
         pub struct $lock<T: ?Sized> {
-            poison: Poison,
+            poison: PoisonFlag,
             inner: labrt::sync::$lock<T>,
         }
 
         impl<T> $lock<T> {
             /// Creates an unlocked lock.
             pub const fn new(value: T) -> Self {
-                $lock { poison: Poison::new(), inner: labrt::sync::$lock::new(value) }
+                $lock { poison: PoisonFlag::new(), inner: labrt::sync::$lock::new(value) }
             }
 
             /// Consumes the lock and returns its value.
@@ -37,7 +37,7 @@ macro_rules! lock {
                 self.poison.check(self.inner.get_mut())
             }
 
-            /// Whether a thread has panicked while it could change the value.
+            /// Returns whether a thread panicked while holding the lock exclusively.
             pub fn is_poisoned(&self) -> bool {
                 self.poison.is_set()
             }
@@ -77,12 +77,12 @@ macro_rules! lock {
     };
 }
 
-lock! {
+define_lock! {
     /// A mutual exclusion lock around a value.
     Mutex, lock
 }
 
-lock! {
+define_lock! {
     /// A lock for many readers or one writer. While a writer waits, new readers wait too.
     RwLock, read
 }
@@ -135,7 +135,7 @@ impl<T: ?Sized> RwLock<T> {
 }
 
 /// Defines a guard. Its `$poison` is dropped first, so the next holder sees the poison.
-macro_rules! guard {
+macro_rules! define_guard {
     ($(#[$doc:meta])* $guard:ident($inner:ident) $(, $poison:ident)?) => {
         $(#[$doc])*
         #[must_use = "the lock is released immediately if the guard is not kept"]
@@ -166,17 +166,17 @@ macro_rules! guard {
     };
 }
 
-guard! {
+define_guard! {
     /// Access to the value of a [`Mutex`]. Dropping the guard releases the lock.
     MutexGuard(MutexGuard), poison
 }
 
-guard! {
+define_guard! {
     /// Shared access to the value of a [`RwLock`]. Dropping the guard releases the lock.
     RwLockReadGuard(MappedRwLockReadGuard)
 }
 
-guard! {
+define_guard! {
     /// Exclusive access to the value of a [`RwLock`]. Dropping the guard releases the lock.
     RwLockWriteGuard(RwLockWriteGuard), _poison
 }
@@ -189,7 +189,7 @@ impl<'a, T: ?Sized> RwLockReadGuard<'a, T> {
 }
 
 impl<'a, T: ?Sized> RwLockWriteGuard<'a, T> {
-    /// Makes the writer a reader. No other writer gets the lock in between.
+    /// Atomically downgrades a write lock to a read lock.
     pub fn downgrade(guard: Self) -> RwLockReadGuard<'a, T> {
         RwLockReadGuard::new(labrt::sync::RwLockWriteGuard::downgrade(guard.inner))
     }

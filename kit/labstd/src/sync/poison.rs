@@ -5,11 +5,11 @@ use std::sync::{LockResult, PoisonError};
 
 /// Whether a lock is poisoned. The lock itself orders the accesses.
 #[derive(Default)]
-pub(super) struct Poison(AtomicBool);
+pub(super) struct PoisonFlag(AtomicBool);
 
-impl Poison {
+impl PoisonFlag {
     pub(super) const fn new() -> Self {
-        Poison(AtomicBool::new(false))
+        PoisonFlag(AtomicBool::new(false))
     }
 
     #[inline]
@@ -34,7 +34,7 @@ impl Poison {
 
 /// Poisons a lock if a panic drops it.
 pub(super) struct PoisonGuard<'a> {
-    pub(super) flag: &'a Poison,
+    pub(super) flag: &'a PoisonFlag,
     /// A lock taken during unwinding is not poisoned, because the panic did not interrupt its use.
     was_unwinding: bool,
 }

@@ -2,12 +2,12 @@
 
 use std::sync::atomic::{AtomicBool, AtomicI8, AtomicPtr, Ordering::SeqCst};
 
-use crate::check;
+use crate::run_case;
 
 #[test]
 #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
 fn each_change_returns_the_previous_value() {
-    check(|| {
+    run_case(|| {
         let number = AtomicI8::from(127);
         assert_eq!([number.fetch_add(1, SeqCst), number.fetch_max(6, SeqCst)], [127, -128]);
         assert_eq!(number.compare_exchange(5, 0, SeqCst, SeqCst), Err(6));
@@ -20,7 +20,7 @@ fn each_change_returns_the_previous_value() {
 
 #[test]
 fn another_crate_can_borrow_an_atomic() {
-    check(|| {
+    run_case(|| {
         let flag = AtomicBool::default();
         core::sync::atomic::AtomicBool::store(&flag, true, SeqCst);
         assert!(flag.fetch_not(SeqCst) && !flag.load(SeqCst));

@@ -6,12 +6,12 @@ use std::hash::BuildHasher;
 use std::sync::Mutex;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::check;
+use crate::run_case;
 use labrpc::codec::{decode, encode};
 
 #[test]
-fn a_map_may_be_an_argument_of_its_own_method() {
-    check(|| {
+fn map_methods_allow_two_phase_borrows() {
+    run_case(|| {
         let mut map = HashMap::from([(1, 1)]);
         map.insert(2, map.len());
         map.reserve(map.len());
@@ -31,7 +31,7 @@ fn a_map_may_be_an_argument_of_its_own_method() {
 
 #[test]
 fn a_map_is_found_by_borrowed_keys() {
-    check(|| {
+    run_case(|| {
         let map: HashMap<String, u8> = [("a".to_owned(), 1)].into_iter().collect();
         assert_eq!((map["a"], map.get("b"), map.contains_key("a")), (1, None, true));
         assert_eq!([&map].into_iter().flat_map(HashMap::values).sum::<u8>(), 1);
@@ -42,7 +42,7 @@ fn a_map_is_found_by_borrowed_keys() {
 
 #[test]
 fn sets_have_their_operators() {
-    check(|| {
+    run_case(|| {
         let (mut left, right) = (HashSet::from([1, 2]), HashSet::from([2, 3]));
         assert_eq!((&left - &right, &left & &right), ([1].into(), [2].into()));
         assert_eq!((&left | &right, &left ^ &right), ([1, 2, 3].into(), [1, 3].into()));
@@ -53,7 +53,7 @@ fn sets_have_their_operators() {
 
 #[test]
 fn every_hasher_has_its_own_keys() {
-    check(|| {
+    run_case(|| {
         let state = RandomState::new();
         assert_eq!(state.hash_one(1), state.clone().hash_one(1));
         assert_ne!(state.hash_one(1), std::hash::RandomState::new().hash_one(1));
@@ -63,7 +63,7 @@ fn every_hasher_has_its_own_keys() {
 
 #[test]
 fn serde_encodes_the_same_bytes() {
-    check(|| {
+    run_case(|| {
         let date = UNIX_EPOCH + Duration::new(5, 6);
         let bytes =
             encode(&(HashMap::from([(1_u8, 2_u8)]), HashSet::from([3_u8]), Mutex::new(4_u8), date));

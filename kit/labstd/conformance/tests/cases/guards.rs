@@ -8,14 +8,14 @@ use parking_lot::{
     RwLockReadGuard, RwLockUpgradableReadGuard as Upgradable, RwLockWriteGuard,
 };
 
-use super::SHORT;
-use crate::check;
+use super::SHORT_WAIT;
+use crate::run_case;
 
 /// Asserts that `waiter` returns after the guard is dropped, and not before.
 fn assert_blocks<G>(guard: G, waiter: impl FnOnce() + Send) {
     thread::scope(|scope| {
         let waiter = scope.spawn(waiter);
-        thread::sleep(SHORT);
+        thread::sleep(SHORT_WAIT);
         assert!(!waiter.is_finished());
         drop(guard);
     });
@@ -23,7 +23,7 @@ fn assert_blocks<G>(guard: G, waiter: impl FnOnce() + Send) {
 
 #[test]
 fn a_mapped_guard_holds_its_lock() {
-    check(|| {
+    run_case(|| {
         let mutex = Mutex::new([[1, 2]]);
         let all = MutexGuard::try_map(mutex.lock(), |all| all.get_mut(1)).unwrap_err();
         let row = MutexGuard::map(all, |all| &mut all[0]);
@@ -44,12 +44,12 @@ fn a_mapped_guard_holds_its_lock() {
 
 #[test]
 fn a_downgrade_lets_only_readers_in() {
-    check(|| {
+    run_case(|| {
         let lock = RwLock::new(1);
         let writer = lock.write();
         let reader = thread::scope(|scope| {
             scope.spawn(|| assert_eq!(*lock.read(), 1));
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             assert!(lock.is_locked_exclusive() && lock.try_read_recursive().is_none());
             RwLockWriteGuard::downgrade(writer)
         });
@@ -60,12 +60,12 @@ fn a_downgrade_lets_only_readers_in() {
 
 #[test]
 fn a_recursive_reader_overtakes_a_writer() {
-    check(|| {
+    run_case(|| {
         let lock = RwLock::new(1);
         thread::scope(|scope| {
             let _reader = lock.read();
             scope.spawn(|| *lock.write() = 2);
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             assert_eq!(*lock.read_recursive(), 1);
         });
     });
@@ -73,7 +73,7 @@ fn a_recursive_reader_overtakes_a_writer() {
 
 #[test]
 fn bump_lets_a_waiting_thread_in() {
-    check(|| {
+    run_case(|| {
         let (mutex, lock) = (Mutex::new(false), RwLock::new(false));
         let (mut guard, mut writer) = (mutex.lock(), lock.write());
         thread::scope(|scope| {
@@ -90,13 +90,13 @@ fn bump_lets_a_waiting_thread_in() {
 
 #[test]
 fn an_upgrade_waits_for_readers_and_precedes_writers() {
-    check(|| {
+    run_case(|| {
         let lock = RwLock::new(1);
         assert_blocks(lock.read(), || lock.upgradable_read().with_upgraded(|value| *value += 1));
         thread::scope(|scope| {
             let guard = lock.upgradable_read();
             scope.spawn(|| *lock.write() *= 10);
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             let reader = lock.read();
             assert!(lock.try_upgradable_read().is_none());
             let guard = Upgradable::try_upgrade(guard).unwrap_err();
@@ -113,7 +113,7 @@ fn an_upgrade_waits_for_readers_and_precedes_writers() {
 
 #[test]
 fn only_the_holder_locks_a_reentrant_mutex_again() {
-    check(|| {
+    run_case(|| {
         let mut mutex = ReentrantMutex::new(Cell::new(1));
         let (first, second) = (mutex.lock(), mutex.lock());
         mutex.try_lock().unwrap().set(2);
@@ -129,7 +129,7 @@ fn only_the_holder_locks_a_reentrant_mutex_again() {
 
 #[test]
 fn a_fair_mutex_excludes_other_threads() {
-    check(|| {
+    run_case(|| {
         let mut mutex = FairMutex::new(1);
         let guard: FairMutexGuard<'_, u8> = mutex.try_lock().unwrap();
         assert!(mutex.try_lock().is_none());

@@ -4,12 +4,12 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, RwLock, TryLockError};
 use std::thread;
 use std::time::Instant;
 
-use super::{LONG, SHORT};
-use crate::check;
+use super::{LONG_WAIT, SHORT_WAIT};
+use crate::run_case;
 
 #[test]
 fn a_mutex_excludes_other_threads() {
-    check(|| {
+    run_case(|| {
         let mut count = Mutex::new(0);
         thread::scope(|scope| {
             for _ in 0..4 {
@@ -29,7 +29,7 @@ fn a_mutex_excludes_other_threads() {
 
 #[test]
 fn try_lock_does_not_wait() {
-    check(|| {
+    run_case(|| {
         let mutex: Arc<Mutex<[u8]>> = Arc::new(Mutex::from([1, 2]));
         let guard = mutex.lock().unwrap();
         assert!(matches!(mutex.try_lock(), Err(TryLockError::WouldBlock)));
@@ -41,13 +41,13 @@ fn try_lock_does_not_wait() {
 
 #[test]
 fn readers_share_a_lock_and_a_writer_does_not() {
-    check(|| {
+    run_case(|| {
         let lock = RwLock::new(1);
         let readers = (lock.read().unwrap(), lock.try_read().unwrap());
         assert!(matches!(lock.try_write(), Err(TryLockError::WouldBlock)));
         thread::scope(|scope| {
             scope.spawn(|| *lock.write().unwrap() += 1);
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             assert_eq!(format!("{} {:?}", readers.0, readers.1), "1 1");
             drop(readers);
         });
@@ -58,7 +58,7 @@ fn readers_share_a_lock_and_a_writer_does_not() {
 
 #[test]
 fn a_condvar_wakes_its_threads() {
-    check(|| {
+    run_case(|| {
         let (stage, changed) = (Mutex::new(0), Condvar::new());
         thread::scope(|scope| {
             for own in 1..=3 {
@@ -71,7 +71,7 @@ fn a_condvar_wakes_its_threads() {
             *stage.lock().unwrap() = 1;
             changed.notify_all();
             let waited =
-                changed.wait_timeout_while(stage.lock().unwrap(), LONG, |stage| *stage < 4);
+                changed.wait_timeout_while(stage.lock().unwrap(), LONG_WAIT, |stage| *stage < 4);
             let (stage, result) = waited.unwrap();
             assert_eq!((*stage, result.timed_out()), (4, false));
         });
@@ -79,27 +79,28 @@ fn a_condvar_wakes_its_threads() {
 }
 
 #[test]
-fn a_timed_wait_ends_by_itself() {
-    check(|| {
+fn condvar_wait_times_out() {
+    run_case(|| {
         let (mutex, never, start) = (Mutex::new(()), Condvar::new(), Instant::now());
         never.notify_one();
         // A wakeup may be spurious, but not every time.
-        let mut waits = (0..10).map(|_| never.wait_timeout(mutex.lock().unwrap(), SHORT).unwrap());
+        let mut waits =
+            (0..10).map(|_| never.wait_timeout(mutex.lock().unwrap(), SHORT_WAIT).unwrap());
         let (guard, _) = waits.find(|(_, result)| result.timed_out()).unwrap();
-        assert!(never.wait_timeout_while(guard, SHORT, |_| true).unwrap().1.timed_out());
-        assert!(start.elapsed() >= 2 * SHORT);
+        assert!(never.wait_timeout_while(guard, SHORT_WAIT, |_| true).unwrap().1.timed_out());
+        assert!(start.elapsed() >= 2 * SHORT_WAIT);
     });
 }
 
 #[test]
 fn a_condition_met_without_a_notification_is_not_a_timeout() {
-    check(|| {
+    run_case(|| {
         let (mutex, never) = (Mutex::new(0), Condvar::new());
         let only_once = |checks: &mut u32| {
             *checks += 1;
             *checks == 1
         };
-        let waited = never.wait_timeout_while(mutex.lock().unwrap(), 20 * SHORT, only_once);
+        let waited = never.wait_timeout_while(mutex.lock().unwrap(), 20 * SHORT_WAIT, only_once);
         let (checks, result) = waited.unwrap();
         // A busy machine may use up the time before the second check.
         assert_eq!(result.timed_out(), *checks == 1);
@@ -110,12 +111,14 @@ fn a_condition_met_without_a_notification_is_not_a_timeout() {
 fn variance_traits_and_debug_output_match_std() {
     use std::sync::{Barrier, Once, RwLockReadGuard};
 
-    fn shorten<'a>(guard: RwLockReadGuard<'a, &'static str>) -> RwLockReadGuard<'a, &'a str> {
+    fn shorten_lifetime<'a>(
+        guard: RwLockReadGuard<'a, &'static str>,
+    ) -> RwLockReadGuard<'a, &'a str> {
         guard
     }
 
-    check(|| {
-        assert_eq!(*shorten(RwLock::new("text").read().unwrap()), "text");
+    run_case(|| {
+        assert_eq!(*shorten_lifetime(RwLock::new("text").read().unwrap()), "text");
         let barrier = Barrier::new(1);
         assert!(std::panic::catch_unwind(|| barrier.wait()).unwrap().is_leader());
         assert_eq!(format!("{:?} {:?}", Condvar::new(), Once::new()), "Condvar { .. } Once { .. }");

@@ -17,7 +17,7 @@ mod time;
 mod timeouts;
 
 /// A delay that tests actually wait out.
-const SHORT: Duration = Duration::from_millis(5);
+const SHORT_WAIT: Duration = Duration::from_millis(5);
 
 /// A timeout that must not expire.
-const LONG: Duration = Duration::from_secs(60);
+const LONG_WAIT: Duration = Duration::from_secs(60);

@@ -2,11 +2,11 @@
 
 use std::sync::{LazyLock, RwLock, RwLockWriteGuard};
 
-use crate::check;
+use crate::run_case;
 
 #[test]
-fn a_writer_becomes_a_reader() {
-    check(|| {
+fn write_guard_downgrades() {
+    run_case(|| {
         let lock = RwLock::new(1);
         let reader = RwLockWriteGuard::downgrade(lock.write().unwrap());
         assert!(lock.try_write().is_err());
@@ -16,7 +16,7 @@ fn a_writer_becomes_a_reader() {
 
 #[test]
 fn the_owner_can_change_a_lazy_value() {
-    check(|| {
+    run_case(|| {
         let mut lazy = LazyLock::new(|| 1);
         assert_eq!(LazyLock::get_mut(&mut lazy), None);
         *LazyLock::force_mut(&mut lazy) += 1;

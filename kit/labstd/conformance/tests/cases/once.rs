@@ -7,15 +7,15 @@ use std::thread;
 
 use lazy_static::lazy_static;
 
-use super::SHORT;
-use crate::check;
+use super::SHORT_WAIT;
+use crate::run_case;
 
 #[test]
 fn all_threads_wait_for_the_one_that_makes_the_value() {
-    check(|| {
+    run_case(|| {
         let calls = AtomicUsize::new(0);
         let slowly = || {
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             calls.fetch_add(1, SeqCst)
         };
         let (once, cell, lazy) = (Once::new(), OnceLock::new(), LazyLock::new(slowly));
@@ -36,7 +36,7 @@ fn all_threads_wait_for_the_one_that_makes_the_value() {
 
 #[test]
 fn a_cell_keeps_its_first_value() {
-    check(|| {
+    run_case(|| {
         let mut cell = OnceLock::new();
         assert_eq!((cell.get().copied(), cell.set(1), cell.set(2)), (None, Ok(()), Err(2)));
         *cell.get_mut().unwrap() += 10;
@@ -48,7 +48,7 @@ fn a_cell_keeps_its_first_value() {
 
 #[test]
 fn lazy_statics_are_shared_by_threads() {
-    check(|| {
+    run_case(|| {
         lazy_static! {
             /// An attribute and a visibility.
             pub(crate) static ref NAMES: HashMap<u8, &'static str> = HashMap::from([(1, "one")]);
@@ -64,7 +64,7 @@ fn lazy_statics_are_shared_by_threads() {
 
 #[test]
 fn threads_can_wait_or_poll_for_a_value() {
-    check(|| {
+    run_case(|| {
         let (once, cell) = (Once::new(), OnceLock::new());
         let waits: [fn(&Once); 3] =
             [Once::wait, Once::wait_force, |once| while !once.is_completed() {}];

@@ -94,6 +94,6 @@ fn a_panic_poisons_a_once_but_not_a_once_lock() {
 }
 
 #[test]
-fn the_name_of_a_thread_has_no_null() {
+fn nul_in_a_thread_name_panics() {
     assert_panics(|| _ = thread::Builder::new().name("a\0b".into()).spawn(|| ()));
 }

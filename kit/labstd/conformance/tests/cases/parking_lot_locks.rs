@@ -5,12 +5,12 @@ use std::time::Instant;
 
 use parking_lot::{Condvar, Mutex, MutexGuard, Once, OnceState, RwLock, const_mutex, const_rwlock};
 
-use super::{LONG, SHORT};
-use crate::check;
+use super::{LONG_WAIT, SHORT_WAIT};
+use crate::run_case;
 
 #[test]
 fn a_guard_can_unlock_for_a_while() {
-    check(|| {
+    run_case(|| {
         let mutex = const_mutex(1);
         let mut guard = mutex.lock();
         assert!(mutex.is_locked() && mutex.try_lock().is_none());
@@ -25,17 +25,17 @@ fn a_guard_can_unlock_for_a_while() {
 
 #[test]
 fn a_timed_lock_gives_up_or_gets_the_lock() {
-    check(|| {
+    run_case(|| {
         let (mutex, start) = (Mutex::from(1), Instant::now());
         let guard = mutex.lock();
-        assert!(mutex.try_lock_for(SHORT).is_none());
-        assert!(mutex.try_lock_until(Instant::now() + SHORT).is_none());
-        assert!(start.elapsed() >= 2 * SHORT);
+        assert!(mutex.try_lock_for(SHORT_WAIT).is_none());
+        assert!(mutex.try_lock_until(Instant::now() + SHORT_WAIT).is_none());
+        assert!(start.elapsed() >= 2 * SHORT_WAIT);
         thread::scope(|scope| {
-            scope.spawn(|| mutex.try_lock_for(SHORT).is_some());
+            scope.spawn(|| mutex.try_lock_for(SHORT_WAIT).is_some());
             scope.spawn(|| *mutex.lock() += 1);
-            scope.spawn(|| *mutex.try_lock_for(LONG).unwrap() += 1);
-            thread::sleep(SHORT);
+            scope.spawn(|| *mutex.try_lock_for(LONG_WAIT).unwrap() += 1);
+            thread::sleep(SHORT_WAIT);
             drop(guard);
         });
         assert_eq!(mutex.into_inner(), 3);
@@ -44,29 +44,29 @@ fn a_timed_lock_gives_up_or_gets_the_lock() {
 
 #[test]
 fn readers_go_on_after_a_writer_has_given_up() {
-    check(|| {
+    run_case(|| {
         let lock = const_rwlock(1);
         let reader = lock.read();
         thread::scope(|scope| {
-            scope.spawn(|| assert!(lock.try_write_for(2 * SHORT).is_none()));
-            thread::sleep(SHORT);
+            scope.spawn(|| assert!(lock.try_write_for(2 * SHORT_WAIT).is_none()));
+            thread::sleep(SHORT_WAIT);
             scope.spawn(|| assert_eq!(*lock.read(), 1));
         });
         assert!(lock.try_write_until(Instant::now()).is_none() && lock.is_locked());
         drop(reader);
-        assert!(lock.try_write_for(LONG).is_some());
+        assert!(lock.try_write_for(LONG_WAIT).is_some());
     });
 }
 
 #[test]
 fn a_timed_reader_waits_for_the_writer() {
-    check(|| {
+    run_case(|| {
         let lock = RwLock::from(1);
         let mut writer = lock.write();
-        assert!(lock.try_read_until(Instant::now() + SHORT).is_none());
+        assert!(lock.try_read_until(Instant::now() + SHORT_WAIT).is_none());
         thread::scope(|scope| {
-            scope.spawn(|| assert_eq!(*lock.try_read_for(LONG).unwrap(), 2));
-            thread::sleep(SHORT);
+            scope.spawn(|| assert_eq!(*lock.try_read_for(LONG_WAIT).unwrap(), 2));
+            thread::sleep(SHORT_WAIT);
             *writer = 2;
             drop(writer);
         });
@@ -75,7 +75,7 @@ fn a_timed_reader_waits_for_the_writer() {
 
 #[test]
 fn notify_returns_how_many_threads_woke() {
-    check(|| {
+    run_case(|| {
         let (waiting, changed) = (Mutex::new(0), Condvar::new());
         assert_eq!((changed.notify_one(), changed.notify_all()), (false, 0));
         thread::scope(|scope| {
@@ -95,22 +95,22 @@ fn notify_returns_how_many_threads_woke() {
 }
 
 #[test]
-fn timed_waits_end_by_themselves() {
-    check(|| {
+fn condvar_waits_time_out() {
+    run_case(|| {
         let (mutex, never, start) = (Mutex::new(()), Condvar::new(), Instant::now());
         let mut guard = mutex.lock();
-        assert!(never.wait_for(&mut guard, SHORT).timed_out());
-        assert!(never.wait_until(&mut guard, Instant::now() + SHORT).timed_out());
-        assert!(never.wait_until(&mut guard, start - SHORT).timed_out());
-        assert!(never.wait_while_for(&mut guard, |_| true, SHORT).timed_out());
+        assert!(never.wait_for(&mut guard, SHORT_WAIT).timed_out());
+        assert!(never.wait_until(&mut guard, Instant::now() + SHORT_WAIT).timed_out());
+        assert!(never.wait_until(&mut guard, start - SHORT_WAIT).timed_out());
+        assert!(never.wait_while_for(&mut guard, |_| true, SHORT_WAIT).timed_out());
         assert!(!never.wait_while_until(&mut guard, |_| false, start).timed_out());
-        assert!(start.elapsed() >= 3 * SHORT);
+        assert!(start.elapsed() >= 3 * SHORT_WAIT);
     });
 }
 
 #[test]
 fn once_runs_once() {
-    check(|| {
+    run_case(|| {
         let (once, mut calls) = (Once::new(), 0);
         assert_eq!(once.state(), OnceState::New);
         once.call_once_force(|state| {

@@ -1,12 +1,12 @@
 //! Conformance tests for the APIs of rand 0.10 and 0.8.
 
-use crate::check;
+use crate::run_case;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 #[test]
 fn ranges_give_all_their_values_and_no_others() {
-    check(|| {
+    run_case(|| {
         use rand::RngExt;
         let dice: BTreeSet<u8> = (0..500).map(|_| rand::random_range(1..=6)).collect();
         assert!(dice.into_iter().eq(1..=6));
@@ -21,7 +21,7 @@ fn ranges_give_all_their_values_and_no_others() {
 
 #[test]
 fn the_prelude_has_the_methods_of_slices() {
-    check(|| {
+    run_case(|| {
         use rand::prelude::*;
         fn pick<R: Rng + ?Sized>(rng: &mut R, items: &[u32]) -> u32 {
             items.choose(rng).copied().unwrap()
@@ -42,7 +42,7 @@ fn the_prelude_has_the_methods_of_slices() {
 
 #[test]
 fn a_seed_gives_the_numbers_of_the_real_crate() {
-    check(|| {
+    run_case(|| {
         use rand::rngs::{SmallRng, StdRng};
         use rand::{RngExt, SeedableRng};
         let mut real = <real_rand::rngs::StdRng as real_rand::SeedableRng>::seed_from_u64(1);
@@ -54,8 +54,8 @@ fn a_seed_gives_the_numbers_of_the_real_crate() {
 }
 
 #[test]
-fn the_names_of_0_8_work() {
-    check(|| {
+fn rand_0_8_api_works() {
+    run_case(|| {
         use rand08::distributions::{Alphanumeric, DistString, Distribution, Standard, Uniform};
         use rand08::seq::SliceRandom;
         use rand08::{Rng, SeedableRng, thread_rng};

@@ -9,16 +9,16 @@ use crossbeam_channel::{
     select_biased, unbounded,
 };
 
-use super::{LONG, SHORT};
-use crate::check;
+use super::{LONG_WAIT, SHORT_WAIT};
+use crate::run_case;
 
 #[test]
-fn the_macro_takes_any_order_and_any_pointer() {
-    check(|| {
+fn select_accepts_any_arm_order_and_smart_pointers() {
+    run_case(|| {
         let (tx, rx) = unbounded();
         let (tx, rx, absent) = (Box::new(tx), Arc::new(rx), None::<&Receiver<u8>>);
         let sent = select! {
-            default(LONG) => false,
+            default(LONG_WAIT) => false,
             send(tx, 7) -> result => { result.is_ok() }
             recv(absent.unwrap_or(&never())) -> _ => false
         };
@@ -28,7 +28,7 @@ fn the_macro_takes_any_order_and_any_pointer() {
         };
         let timed_out = select! {
             recv(rx) -> _ => false,
-            default(SHORT) => { true },
+            default(SHORT_WAIT) => { true },
         };
         assert_eq!((sent, received, timed_out), (true, Some(7), true));
     });
@@ -36,7 +36,7 @@ fn the_macro_takes_any_order_and_any_pointer() {
 
 #[test]
 fn only_a_biased_select_prefers_an_arm() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = unbounded();
         (0..300).for_each(|_| tx.send(()).unwrap());
         let mut list = Select::new_biased();
@@ -55,7 +55,7 @@ fn only_a_biased_select_prefers_an_arm() {
 
 #[test]
 fn indexes_stay_when_an_operation_is_removed() {
-    check(|| {
+    run_case(|| {
         let (senders, receivers): (Vec<_>, Vec<_>) = (0..3).map(|_| bounded(0)).unzip();
         for (number, tx) in senders.into_iter().enumerate() {
             thread::spawn(move || tx.send(number).unwrap());
@@ -64,7 +64,7 @@ fn indexes_stay_when_an_operation_is_removed() {
         receivers.iter().for_each(|rx| _ = list.recv(rx));
         let mut received = 0;
         for _ in 0..6 {
-            let operation = list.select_timeout(LONG).unwrap();
+            let operation = list.select_timeout(LONG_WAIT).unwrap();
             let index = operation.index();
             match operation.recv(&receivers[index]) {
                 Ok(number) => received += usize::from(number == index),
@@ -73,13 +73,13 @@ fn indexes_stay_when_an_operation_is_removed() {
         }
         assert_eq!(received, 3);
         assert!(list.try_select().is_err());
-        assert!(list.select_deadline(Instant::now() + SHORT).is_err());
+        assert!(list.select_deadline(Instant::now() + SHORT_WAIT).is_err());
     });
 }
 
 #[test]
 fn a_selected_message_is_kept_while_other_threads_run() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = unbounded();
         tx.send(1).unwrap();
         let mut list = Select::new();
@@ -94,8 +94,8 @@ fn a_selected_message_is_kept_while_other_threads_run() {
 
 #[test]
 fn a_select_can_send() {
-    check(|| {
-        let ((tx, rx), timer) = (bounded(0), after(LONG));
+    run_case(|| {
+        let ((tx, rx), timer) = (bounded(0), after(LONG_WAIT));
         let receiver = thread::spawn(move || rx.recv());
         let mut list = Select::new();
         list.recv(&timer);
@@ -108,33 +108,33 @@ fn a_select_can_send() {
 
 #[test]
 fn ready_waits_for_a_message_and_takes_nothing() {
-    check(|| {
+    run_case(|| {
         for capacity in [0, 1] {
             let ((tx, rx), idle) = (bounded(capacity), never::<()>());
             let mut list = Select::new();
             list.recv(&idle);
             let index = list.recv(&rx);
             assert_eq!(list.try_ready(), Err(TryReadyError));
-            assert_eq!(list.ready_deadline(Instant::now() + SHORT), Err(ReadyTimeoutError));
+            assert_eq!(list.ready_deadline(Instant::now() + SHORT_WAIT), Err(ReadyTimeoutError));
             thread::spawn(move || {
-                thread::sleep(SHORT);
+                thread::sleep(SHORT_WAIT);
                 tx.send(1).unwrap();
-                thread::sleep(SHORT);
+                thread::sleep(SHORT_WAIT);
             });
             assert_eq!((list.ready(), rx.recv()), (index, Ok(1)));
-            assert_eq!((list.ready_timeout(LONG), rx.recv()), (Ok(index), Err(RecvError)));
+            assert_eq!((list.ready_timeout(LONG_WAIT), rx.recv()), (Ok(index), Err(RecvError)));
         }
     });
 }
 
 #[test]
-fn ready_waits_for_room() {
-    check(|| {
+fn ready_waits_for_send_capacity() {
+    run_case(|| {
         for capacity in [0, 1] {
             let (tx, rx) = bounded(capacity);
             (0..capacity).for_each(|_| tx.send(1).unwrap());
             let receiver = thread::spawn(move || {
-                thread::sleep(SHORT);
+                thread::sleep(SHORT_WAIT);
                 rx.iter().count()
             });
             let mut list = Select::new();
@@ -156,12 +156,12 @@ fn the_body_of_an_arm_can_change_its_channels() {
 
     impl Server {
         fn restart(&mut self) {
-            self.timer = after(SHORT);
+            self.timer = after(SHORT_WAIT);
             self.restarts += 1;
         }
     }
 
-    check(|| {
+    run_case(|| {
         let mut server = Server { timer: never(), restarts: 0 };
         let (tx, mut rx) = unbounded::<u8>();
         select! {
@@ -174,7 +174,7 @@ fn the_body_of_an_arm_can_change_its_channels() {
         }
         select_biased! {
             send(tx, server.restarts) -> _ => drop(tx),
-            default(LONG) => drop(tx),
+            default(LONG_WAIT) => drop(tx),
         }
         assert_eq!(Vec::from_iter(rx), [2]);
     });
@@ -182,8 +182,8 @@ fn the_body_of_an_arm_can_change_its_channels() {
 
 #[test]
 fn other_threads_can_use_a_select() {
-    check(|| {
-        let timer = after(SHORT);
+    run_case(|| {
+        let timer = after(SHORT_WAIT);
         let mut list = Select::new();
         list.recv(&timer);
         thread::scope(|scope| _ = scope.spawn(|| assert_eq!(list.clone().ready(), 0)));

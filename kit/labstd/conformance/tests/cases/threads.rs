@@ -6,12 +6,12 @@ use std::sync::{Arc, Barrier, mpsc};
 use std::thread::{self, Builder, JoinHandle};
 use std::time::Instant;
 
-use super::SHORT;
-use crate::check;
+use super::SHORT_WAIT;
+use crate::run_case;
 
 #[test]
 fn join_returns_the_result() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = mpsc::channel();
         let worker: JoinHandle<u8> = thread::spawn(move || rx.recv().unwrap());
         assert!(!worker.is_finished());
@@ -27,7 +27,7 @@ fn join_returns_the_result() {
 
 #[test]
 fn a_thread_knows_its_name_and_id() {
-    check(|| {
+    run_case(|| {
         let named = Builder::new().name("applier".into()).spawn(thread::current).unwrap();
         let unnamed = thread::spawn(thread::current);
         let ids = [named.thread().id(), unnamed.thread().id()];
@@ -42,7 +42,7 @@ fn a_thread_knows_its_name_and_id() {
 
 #[test]
 fn a_thread_gets_the_stack_that_it_asks_for() {
-    check(|| {
+    run_case(|| {
         let large = || std::hint::black_box(&mut [1_u8; 3 << 20]).len();
         let worker = Builder::new().stack_size(16 << 20).spawn(large).unwrap();
         assert_eq!(worker.join().unwrap(), 3 << 20);
@@ -51,7 +51,7 @@ fn a_thread_gets_the_stack_that_it_asks_for() {
 
 #[test]
 fn unpark_ends_a_present_or_a_later_park() {
-    check(|| {
+    run_case(|| {
         thread::current().unpark();
         thread::park();
         let is_set = Arc::new(AtomicBool::new(false));
@@ -61,7 +61,7 @@ fn unpark_ends_a_present_or_a_later_park() {
                 thread::park();
             }
         });
-        thread::sleep(SHORT);
+        thread::sleep(SHORT_WAIT);
         is_set.store(true, SeqCst);
         parked.thread().unpark();
         parked.join().unwrap();
@@ -70,7 +70,7 @@ fn unpark_ends_a_present_or_a_later_park() {
 
 #[test]
 fn a_detached_thread_can_be_unparked() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = mpsc::channel();
         let report = move || {
             thread::park();
@@ -84,10 +84,10 @@ fn a_detached_thread_can_be_unparked() {
 
 #[test]
 fn park_timeout_returns_without_an_unpark() {
-    check(|| {
+    run_case(|| {
         let (start, mut parks) = (Instant::now(), 0);
-        while start.elapsed() < SHORT {
-            thread::park_timeout(SHORT);
+        while start.elapsed() < SHORT_WAIT {
+            thread::park_timeout(SHORT_WAIT);
             parks += 1;
         }
         assert!(parks < 10, "{parks} parks have not waited");
@@ -96,12 +96,12 @@ fn park_timeout_returns_without_an_unpark() {
 
 #[test]
 fn a_scope_waits_for_all_its_threads() {
-    check(|| {
+    run_case(|| {
         let (mut numbers, nested) = ([1, 2, 3], AtomicUsize::new(0));
         let joined = thread::scope(|scope| {
             for number in &mut numbers {
                 scope.spawn(|| {
-                    thread::sleep(SHORT);
+                    thread::sleep(SHORT_WAIT);
                     *number *= 10;
                     scope.spawn(|| nested.fetch_add(1, SeqCst));
                 });
@@ -117,7 +117,7 @@ fn a_scope_waits_for_all_its_threads() {
 
 #[test]
 fn a_scope_drops_results_that_nobody_joins() {
-    check(|| {
+    run_case(|| {
         let shared = Arc::new(());
         thread::scope(|scope| {
             scope.spawn(|| Arc::clone(&shared));
@@ -128,7 +128,7 @@ fn a_scope_drops_results_that_nobody_joins() {
 
 #[test]
 fn a_barrier_has_one_leader_in_each_round() {
-    check(|| {
+    run_case(|| {
         let (barrier, arrived, leaders) =
             (Barrier::new(3), AtomicUsize::new(0), AtomicUsize::new(0));
         thread::scope(|scope| {
@@ -149,7 +149,7 @@ fn a_barrier_has_one_leader_in_each_round() {
 
 #[test]
 fn a_spinning_thread_lets_others_run() {
-    check(|| {
+    run_case(|| {
         let is_set = AtomicBool::new(false);
         thread::scope(|scope| {
             scope.spawn(|| is_set.store(true, SeqCst));
@@ -163,7 +163,7 @@ fn a_spinning_thread_lets_others_run() {
 
 #[test]
 fn every_thread_has_its_own_locals_and_drops_them() {
-    check(|| {
+    run_case(|| {
         thread_local!(static NUMBER: Cell<u8> = const { Cell::new(0) });
         std::thread_local! {
             static ARCS: RefCell<Vec<Arc<()>>> = RefCell::default();
@@ -185,7 +185,7 @@ fn every_thread_has_its_own_locals_and_drops_them() {
 
 #[test]
 fn a_default_stack_has_room_for_large_values() {
-    check(|| {
+    run_case(|| {
         let large = || std::hint::black_box(&mut [1_u8; 1900 << 10]).len();
         assert_eq!(thread::spawn(large).join().unwrap(), large());
     });
@@ -193,7 +193,7 @@ fn a_default_stack_has_room_for_large_values() {
 
 #[test]
 fn a_default_stack_has_room_for_a_large_message() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = crossbeam_channel::unbounded();
         assert!(tx.send([7_u8; 32 << 10]).is_ok());
         assert_eq!(rx.len(), 1);
@@ -206,12 +206,12 @@ fn join_waits_for_the_destructors_of_locals() {
 
     impl Drop for SendOnDrop {
         fn drop(&mut self) {
-            thread::sleep(SHORT);
+            thread::sleep(SHORT_WAIT);
             self.0.send(thread::current().name().map(String::from)).unwrap();
         }
     }
 
-    check(|| {
+    run_case(|| {
         thread_local!(static GUARD: Cell<Option<SendOnDrop>> = Cell::default());
         let (tx, rx) = mpsc::channel();
         let worker = Builder::new().name("worker".into()).spawn(|| GUARD.set(Some(SendOnDrop(tx))));
@@ -222,7 +222,7 @@ fn join_waits_for_the_destructors_of_locals() {
 
 #[test]
 fn set_does_not_run_the_initializer_of_a_local() {
-    check(|| {
+    run_case(|| {
         thread_local! {
             static NUMBER: Cell<u8> = panic!("no number yet");
             static LIST: RefCell<Vec<u8>> = panic!("no list yet");

@@ -8,10 +8,10 @@ use std::time::{Duration, Instant, SystemTime};
 use crossbeam_channel::{Select, after, at, bounded, never, select, tick};
 use parking_lot::{Condvar, Mutex, RwLock};
 
-use crate::check;
+use crate::run_case;
 
-/// The timeouts in nanoseconds. A simulation rounds to microseconds.
-const TIMEOUTS: [u64; 7] = [0, 1, 499, 500, 1_499, 200_000, 200_499];
+/// A simulation rounds to microseconds.
+const TIMEOUT_NANOS: [u64; 7] = [0, 1, 499, 500, 1_499, 200_000, 200_499];
 
 /// Takes a timeout, and returns a function that checks whether it has expired.
 type ExpiryCheck = fn(Duration) -> Box<dyn Fn() -> bool>;
@@ -19,7 +19,7 @@ type ExpiryCheck = fn(Duration) -> Box<dyn Fn() -> bool>;
 /// Waits with a timeout, and returns whether it timed out.
 type TimedWait<'a> = &'a dyn Fn(Duration) -> bool;
 
-macro_rules! expiry {
+macro_rules! expiry_check {
     ($clock:ident, |$start:ident, $timeout:ident| $has_expired:expr) => {
         (stringify!($clock: $has_expired), |$timeout| {
             let $start = $clock::now();
@@ -29,15 +29,17 @@ macro_rules! expiry {
 }
 
 const EXPIRY_CHECKS: [(&str, ExpiryCheck); 9] = [
-    expiry!(Instant, |start, time| start.elapsed() > time),
-    expiry!(Instant, |start, time| start.elapsed() >= time),
-    expiry!(Instant, |start, time| Instant::now() > start + time),
-    expiry!(Instant, |start, time| Instant::now() >= start + time),
-    expiry!(Instant, |start, time| (start + time).checked_duration_since(Instant::now()).is_none()),
-    expiry!(Instant, |start, time| time.saturating_sub(Instant::now() - start).is_zero()),
-    expiry!(SystemTime, |start, time| start.elapsed().unwrap() > time),
-    expiry!(SystemTime, |start, time| SystemTime::now() > start + time),
-    expiry!(SystemTime, |start, time| SystemTime::now() >= start + time),
+    expiry_check!(Instant, |start, time| start.elapsed() > time),
+    expiry_check!(Instant, |start, time| start.elapsed() >= time),
+    expiry_check!(Instant, |start, time| Instant::now() > start + time),
+    expiry_check!(Instant, |start, time| Instant::now() >= start + time),
+    expiry_check!(Instant, |start, time| (start + time)
+        .checked_duration_since(Instant::now())
+        .is_none()),
+    expiry_check!(Instant, |start, time| time.saturating_sub(Instant::now() - start).is_zero()),
+    expiry_check!(SystemTime, |start, time| start.elapsed().unwrap() > time),
+    expiry_check!(SystemTime, |start, time| SystemTime::now() > start + time),
+    expiry_check!(SystemTime, |start, time| SystemTime::now() >= start + time),
 ];
 
 fn assert_all_expire(waits: &[TimedWait<'_>]) {
@@ -45,7 +47,7 @@ fn assert_all_expire(waits: &[TimedWait<'_>]) {
     let shortest = if labrt::clock() == labrt::Clock::Real { 200_000 } else { 0 };
     for (index, wait) in waits.iter().enumerate() {
         for (name, expiry) in EXPIRY_CHECKS {
-            for nanos in TIMEOUTS.into_iter().filter(|&nanos| nanos >= shortest) {
+            for nanos in TIMEOUT_NANOS.into_iter().filter(|&nanos| nanos >= shortest) {
                 let timeout = Duration::from_nanos(nanos);
                 let mut has_expired = expiry(timeout);
                 // A wakeup may be spurious.
@@ -60,7 +62,7 @@ fn assert_all_expire(waits: &[TimedWait<'_>]) {
 
 #[test]
 fn a_thread_wakes_after_its_deadline() {
-    check(|| {
+    run_case(|| {
         assert_all_expire(&[
             &|time| {
                 thread::sleep(time);
@@ -79,7 +81,7 @@ fn a_thread_wakes_after_its_deadline() {
 
 #[test]
 fn a_channel_times_out_after_its_deadline() {
-    check(|| {
+    run_case(|| {
         let (tx, rx) = bounded(0);
         let (_std_tx, std_rx) = mpsc::channel::<()>();
         let list = || {
@@ -109,7 +111,7 @@ fn a_channel_times_out_after_its_deadline() {
 
 #[test]
 fn a_lock_times_out_after_its_deadline() {
-    check(|| {
+    run_case(|| {
         let mutex = Mutex::new(());
         let rwlock = RwLock::new(());
         let _guards = (mutex.lock(), rwlock.write());
@@ -126,7 +128,7 @@ fn a_lock_times_out_after_its_deadline() {
 
 #[test]
 fn a_condition_variable_times_out_after_its_deadline() {
-    check(|| {
+    run_case(|| {
         // A lock takes time, which would hide an early timeout. So the guards outlive the waits.
         let mutex = Mutex::new(());
         let signal = Condvar::new();

@@ -16,20 +16,20 @@ use labrt::{Config, Engine};
 use crate::simulate;
 
 #[derive(Debug, Default)]
-struct Shared {
+struct SharedState {
     contended: Mutex<Vec<u32>>,
-    free: RwLock<u64>,
+    uncontended: RwLock<u64>,
     reentrant: parking_lot::ReentrantMutex<u64>,
     count: AtomicU64,
 }
 
-type DebugLine = fn(&Shared);
+type DebugLine = fn(&SharedState);
 
 /// Runs `line` on three threads. Returns their result and trace hash, and any warning about it.
-fn run_with(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
+fn run_logging(seed: u64, line: fn(&SharedState)) -> ((Vec<u32>, u64), Option<String>) {
     let engine = if seed < 2 { Engine::Os } else { Engine::Coro };
     let run = labrt::run(&Config { seed, engine, ..Config::default() }, move || {
-        let shared = Shared::default();
+        let shared = SharedState::default();
         let work = || {
             for _ in 0..5 {
                 line(&shared);
@@ -53,17 +53,17 @@ fn run_with(seed: u64, line: fn(&Shared)) -> ((Vec<u32>, u64), Option<String>) {
 #[test]
 fn read_only_debug_output_does_not_change_a_run() {
     log::set_max_level(log::LevelFilter::Debug);
-    let line = |shared: &Shared| {
+    let line = |shared: &SharedState| {
         let begin = Instant::now();
         println!("{shared:?} {:?} {:?}", begin.elapsed(), SystemTime::now());
         eprintln!("{} {:?}", shared.count.load(SeqCst), HashSet::from([1, 2]));
-        print!("{} {}", *shared.free.read().unwrap(), shared.contended.try_lock().is_ok());
-        eprint!("{} {}", *shared.free.write().unwrap(), *shared.reentrant.lock());
+        print!("{} {}", *shared.uncontended.read().unwrap(), shared.contended.try_lock().is_ok());
+        eprint!("{} {}", *shared.uncontended.write().unwrap(), *shared.reentrant.lock());
         log::debug!(target: "VOTE", "{:?}", shared.contended.try_lock().map(|it| it.len()).ok());
-        log::log!(log::Level::Info, "{}", *shared.free.read().unwrap());
+        log::log!(log::Level::Info, "{}", *shared.uncontended.read().unwrap());
     };
     for seed in 0..100 {
-        assert_eq!(run_with(seed, line), run_with(seed, |_| ()), "seed {seed}");
+        assert_eq!(run_logging(seed, line), run_logging(seed, |_| ()), "seed {seed}");
     }
 }
 
@@ -72,20 +72,20 @@ fn debug_output_that_blocks_or_writes_is_reported() {
     let lines: [(&str, DebugLine); 5] = [
         ("has to wait", |it| println!("{}", it.contended.lock().unwrap().len())),
         ("does more than read", |it| println!("{}", it.count.fetch_add(1, SeqCst))),
-        ("does more than read", |it| println!("{:?}", *it.free.write().unwrap() += 1)),
+        ("does more than read", |it| println!("{:?}", *it.uncontended.write().unwrap() += 1)),
         ("does more than read", |_| println!("{}", rand::random::<u8>())),
         ("does more than read", |_| println!("{:?}", thread::sleep(Duration::from_millis(1)))),
     ];
     for (reason, line) in lines {
         let mut count = 0;
         for seed in 0..20 {
-            let (run, warning) = run_with(seed, line);
+            let (run, warning) = run_logging(seed, line);
             match warning {
                 Some(text) => {
                     assert!(text.contains("debug_output.rs:") && text.contains(reason), "{text}");
                     count += 1;
                 }
-                None => assert_eq!(run, run_with(seed, |_| ()).0, "seed {seed}"),
+                None => assert_eq!(run, run_logging(seed, |_| ()).0, "seed {seed}"),
             }
         }
         assert!(count > 0, "no line {reason}");
@@ -93,9 +93,9 @@ fn debug_output_that_blocks_or_writes_is_reported() {
 }
 
 #[test]
-fn loops_that_only_read_end() {
+fn read_only_spin_loops_terminate() {
     const MS: Duration = Duration::from_millis(1);
-    let loops: [fn(&Shared); 4] = [
+    let loops: [fn(&SharedState); 4] = [
         |_| {
             let begin = Instant::now();
             while begin.elapsed() < MS {}
@@ -114,7 +114,7 @@ fn loops_that_only_read_end() {
     ];
     for wait in loops {
         let run = simulate(0, move || {
-            let shared = Shared::default();
+            let shared = SharedState::default();
             thread::scope(|scope| {
                 scope.spawn(|| wait(&shared));
                 thread::sleep(MS);
@@ -127,7 +127,7 @@ fn loops_that_only_read_end() {
 }
 
 #[test]
-fn deadlines_are_distinct_keys_and_a_further_reading_changes_nothing() {
+fn deadlines_are_distinct_and_extra_clock_reads_have_no_effect() {
     const TIMEOUT: Duration = Duration::from_millis(100);
     let timers = |further: fn()| {
         let run = simulate(1, move || {
@@ -150,19 +150,18 @@ fn deadlines_are_distinct_keys_and_a_further_reading_changes_nothing() {
     assert_eq!(timers(|| ()), timers(|| _ = Instant::now()));
 }
 
-/// Its `Display` takes the lock.
-struct Peer(Mutex<u64>);
+struct LockingDisplay(Mutex<u64>);
 
-impl fmt::Display for Peer {
+impl fmt::Display for LockingDisplay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "term {}", self.0.lock().unwrap())
     }
 }
 
-/// Lets `line` wait for a peer that is never unlocked, and then prints from this thread.
-fn assert_deadlock(engine: Engine, line: fn(&Peer), next: fn()) {
+/// Blocks `line` on a lock that is never released, and then prints from this thread.
+fn assert_deadlock(engine: Engine, line: fn(&LockingDisplay), next: fn()) {
     let run = labrt::run(&Config { engine, ..Config::default() }, move || {
-        let peer = Peer(Mutex::new(1));
+        let peer = LockingDisplay(Mutex::new(1));
         let _term = peer.0.lock().unwrap();
         thread::scope(|scope| {
             scope.spawn(|| line(&peer));
@@ -175,8 +174,8 @@ fn assert_deadlock(engine: Engine, line: fn(&Peer), next: fn()) {
 }
 
 #[test]
-fn others_print_while_a_line_waits() {
-    let lines: [fn(&Peer); 4] = [
+fn a_blocked_print_does_not_block_other_threads() {
+    let lines: [fn(&LockingDisplay); 4] = [
         |peer| print!("{peer}"),
         |peer| println!("{peer}"),
         |peer| eprint!("{peer}"),

@@ -41,10 +41,10 @@ fn trace_hash(program: &Block, seed: u64, engine: Engine) -> u64 {
 
 #[test]
 #[allow(clippy::print_stdout, reason = "an abort leaves no other record of the seed")]
-fn a_program_without_deadlocks_ends_and_has_one_trace() {
+fn deadlock_free_programs_terminate_deterministically() {
     for seed in seeds() {
         println!("seed {seed}");
-        let program = syntax::block(&mut StdRng::seed_from_u64(seed), syntax::MAX_DEPTH);
+        let program = syntax::random_block(&mut StdRng::seed_from_u64(seed), syntax::MAX_DEPTH);
         let engine = if seed.is_multiple_of(20) { Engine::Os } else { Engine::Coro };
         let first = trace_hash(&program, seed, Engine::Coro);
         assert_eq!(trace_hash(&program, seed, engine), first, "seed {seed}: {program:?}");
@@ -66,6 +66,6 @@ fn a_destructor_may_need_a_thread_that_was_shut_down_or_sleep_for_long() {
         trace_hash(&[process, sleep(1)].into(), 1, Engine::Coro);
     }
     let detach = |statement| Statement::Detach([statement].into(), 0, 3);
-    let sleeper = detach(Statement::Local([sleep(60)].into()));
+    let sleeper = detach(Statement::SetThreadLocal([sleep(60)].into()));
     trace_hash(&[sleeper, detach(Statement::Notify), sleep(1)].into(), 1, Engine::Coro);
 }

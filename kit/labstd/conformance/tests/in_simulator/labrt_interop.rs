@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use crate::check;
+use crate::run_case;
 
 #[test]
 fn labrt_and_the_facades_share_their_types() {
-    check(|| {
+    run_case(|| {
         let (tx, rx): (labrt::channel::Sender<_>, _) = crossbeam_channel::unbounded();
         let mutex: labrt::sync::Mutex<labrt::time::Instant> =
             parking_lot::Mutex::new(std::time::Instant::now());

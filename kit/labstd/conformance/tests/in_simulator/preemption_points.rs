@@ -9,13 +9,13 @@ use std::time::Duration;
 use labrt::sync::peek_at;
 use labrt::{Config, stall, steps};
 
-use crate::races::join2;
+use crate::races::run_both;
 use crate::simulate;
 
 const MS: Duration = Duration::from_millis(1);
 
 fn spin_until(is_set: impl Fn() -> bool + Sync, set: impl Fn() + Sync) {
-    join2(
+    run_both(
         || while !is_set() {},
         || {
             thread::sleep(MS);
@@ -52,7 +52,7 @@ fn skipped_reads_do_not_change_a_run() {
                     logs.then(|| count.load(SeqCst));
                 }
             };
-            join2(work, work);
+            run_both(work, work);
         });
         run.stats.hash
     };
@@ -97,7 +97,7 @@ fn a_view_shows_an_update_of_two_atomics_only_as_a_whole() {
                 thread::sleep(MS);
             };
             labrt::thread::on_behalf_of(Some(0), || {
-                join2(update, || *Mutex::new(0).lock().unwrap() = 1);
+                run_both(update, || *Mutex::new(0).lock().unwrap() = 1);
             });
             Vec::from_iter(views.try_iter().flatten())
         });

@@ -18,17 +18,17 @@ fn assert_finds_bug(program: fn(bool)) {
     let config = Config { seed, engine: Engine::Os, ..Config::default() };
     let again = labrt::run(&config, move || program(false));
     assert_eq!((again.result.is_err(), again.stats.hash), (true, failed.stats.hash));
-    check_fix(program);
+    assert_fix_passes(program);
 }
 
-fn check_fix(program: fn(bool)) {
+fn assert_fix_passes(program: fn(bool)) {
     for seed in 0..200 {
         let config = Config { seed, preempt: if seed < 100 { 4 } else { 1 }, ..Config::default() };
         assert_eq!(labrt::run(&config, move || program(true)).result, Ok(()), "seed {seed}");
     }
 }
 
-pub(crate) fn join2(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
+pub(crate) fn run_both(one: impl FnOnce() + Send, other: impl FnOnce() + Send) {
     thread::scope(|scope| {
         scope.spawn(one);
         scope.spawn(other);
@@ -44,7 +44,7 @@ fn stall_at_random() {
 fn a_wait_without_a_predicate() {
     assert_finds_bug(|fixed| {
         let (ready, changed) = (Mutex::new(false), Condvar::new());
-        join2(
+        run_both(
             || match fixed {
                 true => drop(changed.wait_while(ready.lock().unwrap(), |ready| !*ready)),
                 false => drop(changed.wait(ready.lock().unwrap())),
@@ -65,7 +65,10 @@ fn notify_one_in_a_bounded_buffer() {
             *changed.wait_while(full.lock().unwrap(), |full| *full == to).unwrap() = to;
             if fixed { changed.notify_all() } else { changed.notify_one() }
         };
-        join2(|| join2(|| set(true), || set(true)), || join2(|| set(false), || set(false)));
+        run_both(
+            || run_both(|| set(true), || set(true)),
+            || run_both(|| set(false), || set(false)),
+        );
     });
 }
 
@@ -73,7 +76,7 @@ fn notify_one_in_a_bounded_buffer() {
 fn a_counter_is_lowered_before_the_push() {
     assert_finds_bug(|fixed| {
         let (pending, results) = (AtomicU64::new(1), Mutex::new(Vec::new()));
-        join2(
+        run_both(
             || {
                 pending.fetch_sub((!fixed).into(), SeqCst);
                 results.lock().unwrap().push(7);
@@ -100,14 +103,14 @@ fn a_stolen_wakeup() {
             items.lock().push(7);
             added.notify_one();
         };
-        join2(|| join2(take, take), || join2(add, add));
+        run_both(|| run_both(take, take), || run_both(add, add));
     });
 }
 
-/// One thread waits for a flag that is not under the mutex of the wait.
+/// Waits for a flag that the condition variable's mutex does not protect.
 fn wait_for_flag(fixed: bool, get: impl Fn() -> bool + Sync, set: impl Fn() + Sync) {
     let (gate, changed) = (Mutex::new(()), Condvar::new());
-    join2(
+    run_both(
         || drop(changed.wait_while(gate.lock().unwrap(), |()| !get())),
         || {
             let _guard = fixed.then(|| gate.lock());
@@ -197,7 +200,7 @@ fn a_weak_exchange_fails() {
 fn try_lock_fails() {
     assert_finds_bug(|fixed| {
         let count = Mutex::new(0);
-        join2(
+        run_both(
             || *count.lock().unwrap() += 1,
             || *if fixed { count.lock().unwrap() } else { count.try_lock().unwrap() } += 1,
         );
@@ -208,7 +211,7 @@ fn try_lock_fails() {
 fn term_and_role_in_two_atomics() {
     assert_finds_bug(|fixed| {
         let (term, leads) = (AtomicU64::new(1), AtomicBool::new(true));
-        join2(
+        run_both(
             || {
                 if fixed {
                     leads.store(false, SeqCst);
@@ -222,7 +225,7 @@ fn term_and_role_in_two_atomics() {
 }
 
 #[test]
-fn order_by_sleeps_with_stalls() {
+fn stalls_break_ordering_by_sleep() {
     assert_finds_bug(|fixed| {
         stall_at_random();
         let (sender, receiver) = mpsc::channel();
@@ -237,7 +240,7 @@ fn order_by_sleeps_with_stalls() {
 }
 
 #[test]
-fn period_minus_elapsed_with_stalls() {
+fn stalls_make_remaining_time_underflow() {
     assert_finds_bug(|fixed| {
         stall_at_random();
         let ticker = thread::spawn(move || {
@@ -255,20 +258,20 @@ fn lock_order() {
     assert_finds_bug(|fixed| {
         let (a, b) = (Mutex::new(()), Mutex::new(()));
         let (first, second) = if fixed { (&a, &b) } else { (&b, &a) };
-        join2(|| drop((a.lock(), b.lock())), || drop((first.lock(), second.lock())));
+        run_both(|| drop((a.lock(), b.lock())), || drop((first.lock(), second.lock())));
     });
 }
 
 #[test]
-fn a_read_lock_twice() {
+fn recursive_read_lock_deadlocks() {
     assert_finds_bug(|fixed| {
         let lock = RwLock::new(());
-        join2(|| drop((lock.read(), (!fixed).then(|| lock.read()))), || drop(lock.write()));
+        run_both(|| drop((lock.read(), (!fixed).then(|| lock.read()))), || drop(lock.write()));
     });
 }
 
 #[test]
-fn a_load_and_then_a_store() {
+fn load_then_store_loses_an_update() {
     assert_finds_bug(|fixed| {
         let count = AtomicU64::new(0);
         let add = || {
@@ -278,7 +281,7 @@ fn a_load_and_then_a_store() {
                 false => count.store(count.load(SeqCst) + 1, SeqCst),
             }
         };
-        join2(add, add);
+        run_both(add, add);
         assert_eq!(count.into_inner(), 2);
     });
 }
@@ -346,7 +349,7 @@ fn try_send_before_the_receiver_waits() {
 /// The handbook documents this limitation: each clock read takes a microsecond.
 #[test]
 fn the_date_as_an_id_never_collides() {
-    check_fix(|_| {
+    assert_fix_passes(|_| {
         let id = || SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_micros();
         let other = thread::spawn(id);
         assert_ne!(id(), other.join().unwrap());

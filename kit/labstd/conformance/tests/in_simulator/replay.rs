@@ -52,23 +52,23 @@ fn every_run_makes_its_own_lazy_statics() {
 }
 
 #[test]
-fn a_constant_in_a_cell_does_not_change_the_steps() {
+fn static_once_lock_does_not_change_the_trace() {
     static CELL: OnceLock<u8> = OnceLock::new();
     let body = || thread::sleep(Duration::from_secs((*CELL.get_or_init(|| 1)).into()));
     assert_eq!(simulate(0, body).stats.hash, simulate(0, body).stats.hash);
 }
 
 #[test]
-fn parallel_runs_can_share_a_cell() {
+fn parallel_runs_can_share_a_once_lock() {
     static CELL: OnceLock<u64> = OnceLock::new();
-    static HAS_BEGUN: OnceLock<()> = OnceLock::new();
+    static INIT_STARTED: OnceLock<()> = OnceLock::new();
     let slowly = || {
-        HAS_BEGUN.set(()).unwrap();
+        INIT_STARTED.set(()).unwrap();
         (0..100_000).for_each(|_| thread::yield_now());
         1
     };
     let first = thread::spawn(move || simulate(0, move || *CELL.get_or_init(slowly)).result);
-    HAS_BEGUN.wait();
+    INIT_STARTED.wait();
     assert_eq!(simulate(0, || *CELL.get_or_init(|| 2)).result, Ok(1));
     assert_eq!(first.join().unwrap(), Ok(1));
 }

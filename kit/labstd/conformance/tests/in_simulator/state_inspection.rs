@@ -40,7 +40,7 @@ impl Server {
 }
 
 #[test]
-fn describing_between_all_steps_changes_nothing() {
+fn inspecting_state_at_every_step_has_no_effect() {
     for seed in 0..20 {
         let (server, seen) = (Arc::new(Server::default()), Arc::new(Mutex::new(Vec::new())));
         let (described, states) = (Arc::clone(&server), Arc::clone(&seen));

@@ -88,7 +88,7 @@ fn an_unwound_thread_no_longer_binds_a_condition_variable_to_its_mutex() {
         }
     }
 
-    crate::check(|| {
+    crate::run_case(|| {
         let waits = WaitOnDrop(parking_lot::Condvar::new());
         thread::spawn(move || waits.0.wait(&mut parking_lot::Mutex::new(()).lock()));
         thread::sleep(Duration::from_secs(1));
@@ -114,7 +114,7 @@ fn an_unwound_thread_poisons_no_lock() {
 
 #[test]
 fn catch_unwind_does_not_catch_the_end_of_a_run() {
-    crate::check(|| {
+    crate::run_case(|| {
         let work = || thread::sleep(Duration::from_secs(60));
         thread::spawn(move || std::panic::catch_unwind(work).expect("nothing panics"));
         thread::sleep(Duration::from_secs(1));
@@ -122,7 +122,7 @@ fn catch_unwind_does_not_catch_the_end_of_a_run() {
 }
 
 #[test]
-fn a_failed_run_leaves_a_cell_to_the_next_run() {
+fn once_lock_is_usable_after_a_failed_run() {
     static CELL: std::sync::OnceLock<u8> = std::sync::OnceLock::new();
     let deadlock = || crossbeam_channel::never().recv().unwrap();
     assert!(simulate(0, move || CELL.get_or_init(deadlock)).result.is_err());

@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use crate::{check, simulate};
+use crate::{run_case, simulate};
 
 #[test]
 fn instants_convert_in_both_directions() {
@@ -17,12 +17,12 @@ fn instants_convert_in_both_directions() {
         let age = Duration::from_secs(9);
         assert_eq!(Instant::from(theirs + age), born + age);
     };
-    check(case);
+    run_case(case);
     case();
 }
 
 #[test]
-fn tables_convert_in_both_directions() {
+fn hash_tables_convert_to_and_from_std() {
     let theirs: real::collections::HashMap<u8, u8> = HashMap::from([(1, 2)]).into();
     let ours: HashMap<u8, u8> = theirs.into();
     assert_eq!(Vec::from_iter(ours), [(1, 2)]);
@@ -36,7 +36,7 @@ fn tables_convert_in_both_directions() {
 }
 
 #[test]
-fn from_keeps_the_hasher_and_needs_no_type() {
+fn from_conversion_infers_the_hasher() {
     assert_eq!(HashMap::from(real::collections::HashMap::from([(1, 2)])).len(), 1);
     assert_eq!(real::collections::HashSet::from(HashSet::from([1, 2])).len(), 2);
 }
@@ -60,7 +60,7 @@ mod hooks {
         for source in RANDOM_SOURCES {
             let sample = |seed, engine| {
                 let body = move || {
-                    // A view is the first to need random keys.
+                    // State inspection requests random hash keys before any simulated code does.
                     peek_at(Duration::ZERO, HashSet::<u8>::new).unwrap();
                     peek_at(Duration::ZERO, real::hash::RandomState::new).unwrap();
                     source()
@@ -75,7 +75,7 @@ mod hooks {
 
     #[test]
     fn clocks_show_the_time_of_the_run() {
-        check(|| {
+        run_case(|| {
             let start = real::time::Instant::now();
             sleep(Duration::from_secs(300));
             assert_eq!(start.elapsed().as_secs(), 300);

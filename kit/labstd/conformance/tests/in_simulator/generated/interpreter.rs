@@ -12,15 +12,15 @@ use labrt::thread::{Process, Program, on_behalf_of, program, shut_down};
 use super::syntax::{Block, CAPACITIES, MAX_DEPTH, Statement};
 
 thread_local! {
-    static LOCALS: RefCell<Vec<RunOnDrop>> = RefCell::default();
+    static THREAD_LOCALS: RefCell<Vec<RunOnDrop>> = RefCell::default();
 }
 
 /// The state that one process's threads share.
 pub(super) struct SharedState {
     mutexes: [Mutex<()>; MAX_DEPTH],
     rwlocks: [parking_lot::RwLock<()>; MAX_DEPTH],
-    monitor: parking_lot::Mutex<()>,
-    changed: parking_lot::Condvar,
+    condvar_mutex: parking_lot::Mutex<()>,
+    condvar: parking_lot::Condvar,
     channels: [(Sender<Message>, Receiver<Message>); CAPACITIES.len()],
 }
 
@@ -70,8 +70,8 @@ impl SharedState {
         Arc::new(SharedState {
             mutexes: Default::default(),
             rwlocks: Default::default(),
-            monitor: Default::default(),
-            changed: Default::default(),
+            condvar_mutex: Default::default(),
+            condvar: Default::default(),
             channels: CAPACITIES.map(channel),
         })
     }
@@ -90,7 +90,7 @@ impl SharedState {
         RunOnDrop(Arc::clone(self), block.clone())
     }
 
-    fn job(self: &Arc<Self>, block: &Block) -> impl FnOnce() + use<> {
+    fn closure_for(self: &Arc<Self>, block: &Block) -> impl FnOnce() + use<> {
         let state = Arc::clone(self);
         let block = block.clone();
         move || state.run(&block)
@@ -105,11 +105,11 @@ impl SharedState {
                 expired(*time);
             }
             Statement::Wait(time) => {
-                if self.changed.wait_for(&mut self.monitor.lock(), *time).timed_out() {
+                if self.condvar.wait_for(&mut self.condvar_mutex.lock(), *time).timed_out() {
                     expired(*time);
                 }
             }
-            Statement::Notify => _ = self.changed.notify_all(),
+            Statement::Notify => _ = self.condvar.notify_all(),
             Statement::Send(to, time, destructor) => {
                 if self.channels[*to].0.send_timeout(Some(self.defer(destructor)), *time).is_err() {
                     expired(*time);
@@ -129,22 +129,23 @@ impl SharedState {
             Statement::Exit => std::process::exit(0),
             Statement::ShutDown => shut_down(),
             Statement::Lock(at, body) => self.run_holding(self.mutexes[*at].lock().unwrap(), body),
-            Statement::Read(at, body) => self.run_holding(self.rwlocks[*at].read(), body),
-            Statement::Write(at, body) => self.run_holding(self.rwlocks[*at].write(), body),
+            Statement::ReadLock(at, body) => self.run_holding(self.rwlocks[*at].read(), body),
+            Statement::WriteLock(at, body) => self.run_holding(self.rwlocks[*at].write(), body),
             Statement::Defer(body, destructor) => self.run_holding(self.defer(destructor), body),
-            Statement::Local(destructor) => {
-                _ = LOCALS.try_with(|locals| locals.borrow_mut().push(self.defer(destructor)));
+            Statement::SetThreadLocal(destructor) => {
+                _ = THREAD_LOCALS
+                    .try_with(|locals| locals.borrow_mut().push(self.defer(destructor)));
             }
             Statement::Spawn(child, parent) => {
-                let child = thread::spawn(self.job(child));
+                let child = thread::spawn(self.closure_for(child));
                 self.run(parent);
                 child.join().unwrap();
             }
-            Statement::Signal(body) => self.signal(body),
+            Statement::AwaitSignal(body) => self.await_signal(body),
             Statement::Worker(kind, work, body) => {
                 let (stop, rx) = channel(CAPACITIES[*kind]);
                 let (tx, stopped) = bounded(1);
-                let work = self.job(work);
+                let work = self.closure_for(work);
                 let thread = thread::spawn(move || {
                     work();
                     _ = tx.send(());
@@ -153,12 +154,12 @@ impl SharedState {
                 let stopped = kind.is_multiple_of(2).then_some(stopped);
                 self.run_holding(Worker { stop, stopped, thread: Some(thread) }, body);
             }
-            Statement::Pipeline(kind, body) => self.pipeline(CAPACITIES[*kind], body),
-            Statement::Detach(body, channel, wait) => self.detach(body, *channel, *wait),
+            Statement::Pipeline(kind, body) => self.run_pipeline(CAPACITIES[*kind], body),
+            Statement::Detach(body, channel, wait) => self.spawn_detached(body, *channel, *wait),
             Statement::Process { main, destructor, is_server, crash_after } => {
                 let state = SharedState::new();
                 let process = Process::of(Arc::new(state.defer(destructor)));
-                let main = state.job(main);
+                let main = state.closure_for(main);
                 if *is_server {
                     process.host(0);
                     on_behalf_of(Some(0), || thread::spawn(main));
@@ -174,23 +175,23 @@ impl SharedState {
         }
     }
 
-    fn signal(self: &Arc<Self>, body: &Block) {
+    fn await_signal(self: &Arc<Self>, body: &Block) {
         let is_done = Mutex::new(false);
-        let changed = Condvar::new();
+        let condvar = Condvar::new();
         thread::scope(|scope| {
             scope.spawn(|| {
                 self.run(body);
                 *is_done.lock().unwrap() = true;
-                changed.notify_one();
+                condvar.notify_one();
             });
-            drop(changed.wait_while(is_done.lock().unwrap(), |is_done| !*is_done).unwrap());
+            drop(condvar.wait_while(is_done.lock().unwrap(), |is_done| !*is_done).unwrap());
         });
     }
 
-    fn pipeline(self: &Arc<Self>, capacity: Option<usize>, body: &Block) {
+    fn run_pipeline(self: &Arc<Self>, capacity: Option<usize>, body: &Block) {
         let (tx, rx) = channel(capacity);
         for tx in [tx.clone(), tx] {
-            let work = self.job(body);
+            let work = self.closure_for(body);
             thread::spawn(move || {
                 tx.send(1).unwrap();
                 work();
@@ -206,8 +207,8 @@ impl SharedState {
         assert_eq!(sum + consumer.join().unwrap(), 22);
     }
 
-    fn detach(self: &Arc<Self>, body: &Block, channel: usize, wait: u8) {
-        let work = self.job(body);
+    fn spawn_detached(self: &Arc<Self>, body: &Block, channel: usize, wait: u8) {
+        let work = self.closure_for(body);
         let (tx, rx) = self.channels[channel].clone();
         // Each closure owns only the ends that it uses, so a channel can become disconnected.
         let wait: Box<dyn FnOnce() + Send> = match wait {

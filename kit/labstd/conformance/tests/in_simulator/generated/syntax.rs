@@ -15,7 +15,7 @@ pub(super) const CAPACITIES: [Option<usize>; 4] = [Some(0), Some(1), Some(2), No
 pub(super) type Block = Arc<[Statement]>;
 
 /// An index into [`CAPACITIES`].
-type Channel = usize;
+type ChannelIndex = usize;
 
 #[derive(Debug)]
 pub(super) enum Statement {
@@ -23,31 +23,31 @@ pub(super) enum Statement {
     Wait(Duration),
     Notify,
     /// Sends a message with this destructor.
-    Send(Channel, Duration, Block),
-    Receive(Channel, Duration),
-    Select(Channel, Channel, Duration),
+    Send(ChannelIndex, Duration, Block),
+    Receive(ChannelIndex, Duration),
+    Select(ChannelIndex, ChannelIndex, Duration),
     /// Ends the process, unless it is the test's.
     Exit,
-    /// Does what a call on a closed network does, except in the test's process.
+    /// Shuts down like an RPC on a closed network, except in the test's own process.
     ShutDown,
     Lock(usize, Block),
-    Read(usize, Block),
-    Write(usize, Block),
+    ReadLock(usize, Block),
+    WriteLock(usize, Block),
     /// Runs the first block while a value with the second as its destructor is alive.
     Defer(Block, Block),
     /// Stores a value with this destructor in a thread-local variable.
-    Local(Block),
+    SetThreadLocal(Block),
     /// Runs both blocks in parallel, and joins.
     Spawn(Block, Block),
     /// Runs the block on a scoped thread, and waits for a condition variable that it notifies.
-    Signal(Block),
+    AwaitSignal(Block),
     /// Runs the second block while it owns a worker that runs the first. A destructor sends the
     /// worker its last message, and joins it.
-    Worker(Channel, Block, Block),
+    Worker(ChannelIndex, Block, Block),
     /// Two producers run the block between their sends to two consumers.
-    Pipeline(Channel, Block),
+    Pipeline(ChannelIndex, Block),
     /// Starts a thread that runs the block, and then may wait forever in one of four ways.
-    Detach(Block, Channel, u8),
+    Detach(Block, ChannelIndex, u8),
     Process {
         main: Block,
         /// The destructor of the state that the process owns.
@@ -57,13 +57,13 @@ pub(super) enum Statement {
     },
 }
 
-pub(super) fn block(rng: &mut StdRng, levels: usize) -> Block {
-    (0..rng.random_range(1..=3)).map(|_| statement(rng, levels)).collect()
+pub(super) fn random_block(rng: &mut StdRng, levels: usize) -> Block {
+    (0..rng.random_range(1..=3)).map(|_| random_statement(rng, levels)).collect()
 }
 
-fn statement(rng: &mut StdRng, levels: usize) -> Statement {
+fn random_statement(rng: &mut StdRng, levels: usize) -> Statement {
     let channel = rng.random_range(0..CAPACITIES.len());
-    // An operation costs a microsecond, so the short times end amid the work of other threads.
+    // An operation takes a microsecond, so short timeouts expire while other threads are busy.
     let longest = [0, 5_000, 100_000, 10_000_000][rng.random_range(0..4)];
     let time = Duration::from_nanos(rng.random_range(0..=longest));
     let inner = levels.saturating_sub(1);
@@ -77,20 +77,20 @@ fn statement(rng: &mut StdRng, levels: usize) -> Statement {
         5 if rng.random_bool(0.2) => Statement::ShutDown,
         5 | 6 => Statement::Select(channel, rng.random_range(0..CAPACITIES.len()), time),
         // Any thread may drop a message, so its destructor must not take the locks of a level.
-        7 => Statement::Send(channel, time, block(rng, 0)),
-        8 => Statement::Lock(inner, block(rng, inner)),
-        9 => Statement::Read(inner, block(rng, inner)),
-        10 => Statement::Write(inner, block(rng, inner)),
-        11 | 12 => Statement::Defer(block(rng, inner), block(rng, inner)),
-        13 => Statement::Local(block(rng, inner)),
-        14 => Statement::Spawn(block(rng, inner), block(rng, inner)),
-        15 => Statement::Signal(block(rng, inner)),
-        16 => Statement::Pipeline(channel, block(rng, inner)),
-        17..=19 => Statement::Detach(block(rng, inner), channel, rng.random_range(0..4)),
-        20 => Statement::Worker(channel, block(rng, inner), block(rng, inner)),
+        7 => Statement::Send(channel, time, random_block(rng, 0)),
+        8 => Statement::Lock(inner, random_block(rng, inner)),
+        9 => Statement::ReadLock(inner, random_block(rng, inner)),
+        10 => Statement::WriteLock(inner, random_block(rng, inner)),
+        11 | 12 => Statement::Defer(random_block(rng, inner), random_block(rng, inner)),
+        13 => Statement::SetThreadLocal(random_block(rng, inner)),
+        14 => Statement::Spawn(random_block(rng, inner), random_block(rng, inner)),
+        15 => Statement::AwaitSignal(random_block(rng, inner)),
+        16 => Statement::Pipeline(channel, random_block(rng, inner)),
+        17..=19 => Statement::Detach(random_block(rng, inner), channel, rng.random_range(0..4)),
+        20 => Statement::Worker(channel, random_block(rng, inner), random_block(rng, inner)),
         _ => Statement::Process {
-            main: block(rng, inner),
-            destructor: block(rng, inner),
+            main: random_block(rng, inner),
+            destructor: random_block(rng, inner),
             is_server: rng.random(),
             crash_after: rng.random_bool(0.5).then_some(time),
         },
