@@ -105,7 +105,7 @@ impl Args {
             let message = "--page shows one history: name one file";
             return Err(Args::command().error(ErrorKind::ArgumentConflict, message));
         }
-        // A page could replace a file that the user does not see in the arguments.
+        // Writing through a symlink could overwrite a file that the user did not name.
         if let Some(page) = &self.page
             && page.is_symlink()
         {
@@ -125,16 +125,14 @@ impl Args {
 
     /// Returns whether to continue after a partition that is not linearizable. A page needs this,
     /// because it shows all partitions.
-    pub(crate) fn is_full(&self) -> bool {
+    pub(crate) fn is_full_check(&self) -> bool {
         self.full || self.page.is_some()
     }
 
-    /// Returns whether the check uses all cores.
     pub(crate) fn uses_all_cores(&self) -> bool {
         !self.counts && !self.json && self.steps.is_none()
     }
 
-    /// Returns the limits of a check.
     pub(crate) fn limits(&self) -> Limits {
         let bytes = self.memory.saturating_mul(1_000_000);
         Limits { steps: self.steps, bytes: Some(bytes), time: self.timeout }

@@ -23,7 +23,7 @@ pub(crate) enum HistoryFile {
     /// A history of a key/value service, to be checked key by key.
     Kv(Operations<KvModel>),
     /// A history of a key/value service, to be checked with all keys together.
-    WholeKv(Operations<WholeKvModel>),
+    UnpartitionedKv(Operations<WholeKvModel>),
 }
 
 impl HistoryFile {
@@ -58,7 +58,11 @@ impl HistoryFile {
                  empty: pass --model register, or put the first values in the history"
             ));
         } else {
-            history.kv().map(if args.no_partition { HistoryFile::WholeKv } else { HistoryFile::Kv })
+            history.kv().map(if args.no_partition {
+                HistoryFile::UnpartitionedKv
+            } else {
+                HistoryFile::Kv
+            })
         };
         let loaded = loaded.map_err(|error| message(error) + &unknown_fields_hint(&history))?;
         if loaded.operation_count() == 0 {
@@ -76,23 +80,22 @@ impl HistoryFile {
     pub(crate) fn model(&self) -> ModelName {
         match self {
             HistoryFile::Register(..) => ModelName::Register,
-            HistoryFile::Kv(_) | HistoryFile::WholeKv(_) => ModelName::Kv,
+            HistoryFile::Kv(_) | HistoryFile::UnpartitionedKv(_) => ModelName::Kv,
         }
     }
 
     pub(crate) fn operation_count(&self) -> usize {
         match self {
             HistoryFile::Register(_, history) => history.len(),
-            HistoryFile::Kv(history) | HistoryFile::WholeKv(history) => history.len(),
+            HistoryFile::Kv(history) | HistoryFile::UnpartitionedKv(history) => history.len(),
         }
     }
 
-    /// Checks the history as the arguments say.
     pub(crate) fn check(&self, args: &Args) -> Report {
         match self {
             HistoryFile::Register(model, history) => check(model, history, args),
             HistoryFile::Kv(history) => check(&KvModel, history, args),
-            HistoryFile::WholeKv(history) => check(&WholeKvModel, history, args),
+            HistoryFile::UnpartitionedKv(history) => check(&WholeKvModel, history, args),
         }
     }
 
@@ -102,7 +105,7 @@ impl HistoryFile {
         match self {
             HistoryFile::Register(model, history) => explain(model, history, report),
             HistoryFile::Kv(history) => explain(&KvModel, history, report),
-            HistoryFile::WholeKv(history) => explain(&WholeKvModel, history, report),
+            HistoryFile::UnpartitionedKv(history) => explain(&WholeKvModel, history, report),
         }
     }
 
@@ -110,7 +113,9 @@ impl HistoryFile {
     pub(crate) fn init_hint(&self) -> Option<String> {
         match self {
             HistoryFile::Register(model, history) => init_hint::for_registers(model, history),
-            HistoryFile::Kv(history) | HistoryFile::WholeKv(history) => init_hint::for_kv(history),
+            HistoryFile::Kv(history) | HistoryFile::UnpartitionedKv(history) => {
+                init_hint::for_kv(history)
+            }
         }
     }
 
@@ -124,7 +129,7 @@ impl HistoryFile {
             HistoryFile::Kv(history) => {
                 Page::new(&KvModel, history, report).title(title).save(path)
             }
-            HistoryFile::WholeKv(history) => {
+            HistoryFile::UnpartitionedKv(history) => {
                 Page::new(&WholeKvModel, history, report).title(title).save(path)
             }
         }
@@ -159,7 +164,7 @@ fn print_notes(name: &str, history: &History, args: &Args) {
         );
     }
     // Only a full check names clients.
-    for (client, process) in history.named_clients().filter(|_| args.is_full()) {
+    for (client, process) in history.named_clients().filter(|_| args.is_full_check()) {
         printing::error_line!("{name}: client {client} is the process {process}");
     }
 }
@@ -169,16 +174,16 @@ where
     M: Model<Input: Sync, Output: Sync, State: Send> + Sync,
 {
     match InOrder::if_needed(model, history) {
-        Some(in_order) => search(&in_order, &in_order.operations(), args),
-        None => search(model, history, args),
+        Some(in_order) => run_checker(&in_order, &in_order.operations(), args),
+        None => run_checker(model, history, args),
     }
 }
 
-fn search<M>(model: &M, history: &[Operation<M::Input, M::Output>], args: &Args) -> Report
+fn run_checker<M>(model: &M, history: &[Operation<M::Input, M::Output>], args: &Args) -> Report
 where
     M: Model<Input: Sync, Output: Sync, State: Send> + Sync,
 {
-    let (limits, full) = (args.limits(), args.is_full());
+    let (limits, full) = (args.limits(), args.is_full_check());
     if args.uses_all_cores() {
         check_operations_on_all_cores(model, history, limits, full)
     } else if full {

@@ -12,7 +12,7 @@ pub(crate) fn for_registers(
     model: &RegistersModel,
     history: &[Operation<RegisterCall, RegisterOutput>],
 ) -> Option<String> {
-    let value = find_unwritten(model, history, model.init(), |call, output| {
+    let value = find_unwritten_value(model, history, model.init(), |call, output| {
         match (call.input(), *output) {
             (RegisterInput::Read, RegisterOutput::Value(value)) => (value, None),
             (RegisterInput::Cas(from, to), RegisterOutput::Swapped(true)) => (Some(from), Some(to)),
@@ -32,13 +32,14 @@ pub(crate) fn for_kv(history: &[Operation<KvInput, KvOutput>]) -> Option<String>
     if history.iter().any(|operation| matches!(operation.input, KvInput::Append { .. })) {
         return None;
     }
-    let value = find_unwritten(&KvModel, history, Some(String::new()), |input, output| {
-        match (input, output) {
-            (KvInput::Put { value, .. }, _) => (None, Some(value.to_string())),
-            (_, KvOutput::Value(value)) => (Some(value.to_string()), None),
-            _ => (None, None),
-        }
-    })?;
+    let value =
+        find_unwritten_value(&KvModel, history, Some(String::new()), |input, output| {
+            match (input, output) {
+                (KvInput::Put { value, .. }, _) => (None, Some(value.to_string())),
+                (_, KvOutput::Value(value)) => (Some(value.to_string()), None),
+                _ => (None, None),
+            }
+        })?;
     Some(format_hint(&format!("{value:?}"), "--model register --init"))
 }
 
@@ -52,7 +53,7 @@ fn format_hint(value: &str, options: &str) -> String {
 
 /// Returns a value that was read before any write to its key returned, and before any write of that
 /// value began. `effect` returns what an operation read and what it wrote.
-fn find_unwritten<M: Model, V: Ord>(
+fn find_unwritten_value<M: Model, V: Ord>(
     model: &M,
     history: &[Operation<M::Input, M::Output>],
     initial: Option<V>,

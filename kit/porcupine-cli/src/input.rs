@@ -7,8 +7,8 @@ use std::path::Path;
 use printing::escaped_name;
 use reading::Text;
 
-/// In bytes. A file of this size holds about five million operations.
-const MAX_FILE_SIZE: u64 = 1_000_000_000;
+/// A file of this size holds about five million operations.
+const MAX_FILE_BYTES: u64 = 1_000_000_000;
 
 /// Reads a file, stripping colour codes and log prefixes. The error is a one-line message.
 pub(crate) fn read_text(file: &Path) -> Result<String, String> {
@@ -26,8 +26,7 @@ pub(crate) fn read_text(file: &Path) -> Result<String, String> {
     Ok(text)
 }
 
-/// Reads the content of a file, of a device, or of the standard input for `-`. The content of a
-/// device may never end, so there is a limit.
+/// Reads a file, a device, or stdin for `-`. The size is limited, because a device may be endless.
 fn read_bytes(file: &Path) -> io::Result<Vec<u8>> {
     let (size, source) = if file.as_os_str() == "-" {
         (0, Text::new(io::stdin().lock()))
@@ -35,14 +34,14 @@ fn read_bytes(file: &Path) -> io::Result<Vec<u8>> {
         let file = File::open(file)?;
         (file.metadata()?.len(), Text::new(file))
     };
-    if size <= MAX_FILE_SIZE {
+    if size <= MAX_FILE_BYTES {
         // Read one extra byte to detect input that exceeds the limit.
         let mut bytes = Vec::with_capacity(size as usize + 1);
-        source.take(MAX_FILE_SIZE + 1).read_to_end(&mut bytes)?;
-        if bytes.len() as u64 <= MAX_FILE_SIZE {
+        source.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 <= MAX_FILE_BYTES {
             return Ok(bytes);
         }
     }
-    let megabytes = MAX_FILE_SIZE / 1_000_000;
+    let megabytes = MAX_FILE_BYTES / 1_000_000;
     Err(io::Error::other(format!("the file is larger than the limit of {megabytes} MB")))
 }

@@ -60,10 +60,14 @@ fn run(args: &Args) -> Result<u8, String> {
                 .map_err(|error| format!("{}: cannot be written: {error}", escaped_name(page)))?;
         }
         let (model, operations) = (loaded.model(), loaded.operation_count());
-        let reason = if args.is_full() { loaded.explain(&report) } else { None };
+        let reason = if args.is_full_check() { loaded.explain(&report) } else { None };
         results.push(CheckResult { file: file.clone(), model, operations, report, reason, time });
     }
-    let text = if args.json { output::json(&results) } else { output::text(&results, args.counts) };
+    let text = if args.json {
+        output::format_json(&results)
+    } else {
+        output::format_text(&results, args.counts)
+    };
     printing::to_stdout(text)?;
     Ok(exit_status(&results))
 }

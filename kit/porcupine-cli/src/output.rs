@@ -11,7 +11,7 @@ use serde_json::json;
 use crate::CheckResult;
 
 /// Returns human-readable output, optionally with the search's statistics.
-pub(crate) fn text(results: &[CheckResult], counts: bool) -> String {
+pub(crate) fn format_text(results: &[CheckResult], counts: bool) -> String {
     match results {
         [result] => format_line(result, counts),
         several => format_table(several, counts),
@@ -30,7 +30,7 @@ fn format_line(result: &CheckResult, counts: bool) -> String {
         "{}: {}: {operations} operation{plural}{partitions}, {} ms",
         escaped_name(file),
         verdict_text(report.verdict),
-        milliseconds(*time),
+        format_millis(*time),
     );
     if counts {
         text += &format!(" (steps={steps} insertions={insertions} depth={depth})");
@@ -43,10 +43,10 @@ fn format_line(result: &CheckResult, counts: bool) -> String {
 }
 
 /// The number of columns without counts.
-const BASE_COLUMNS: usize = 5;
+const BASE_COLUMN_COUNT: usize = 5;
 
 fn format_table(results: &[CheckResult], counts: bool) -> String {
-    let width = if counts { BASE_COLUMNS + 3 } else { BASE_COLUMNS };
+    let width = if counts { BASE_COLUMN_COUNT + 3 } else { BASE_COLUMN_COUNT };
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     table.set_header(
@@ -65,7 +65,7 @@ fn format_table(results: &[CheckResult], counts: bool) -> String {
                 verdict_text(report.verdict).to_owned(),
                 operations.to_string(),
                 report.partitions.len().to_string(),
-                milliseconds(*time),
+                format_millis(*time),
                 steps.to_string(),
                 insertions.to_string(),
                 depth.to_string(),
@@ -80,7 +80,7 @@ fn format_table(results: &[CheckResult], counts: bool) -> String {
 fn format_totals(results: &[CheckResult]) -> String {
     let count = |verdict| results.iter().filter(|result| result.report.verdict == verdict).count();
     let time: Duration = results.iter().map(|result| result.time).sum();
-    let mut text = format!("{} histories in {} ms:", results.len(), milliseconds(time));
+    let mut text = format!("{} histories in {} ms:", results.len(), format_millis(time));
     for verdict in [Verdict::Ok, Verdict::Illegal, Verdict::Unknown] {
         if count(verdict) > 0 {
             let comma = if text.ends_with(':') { "" } else { "," };
@@ -99,12 +99,12 @@ fn verdict_text(verdict: Verdict) -> &'static str {
     }
 }
 
-fn milliseconds(time: Duration) -> String {
+fn format_millis(time: Duration) -> String {
     format!("{:.2}", time.as_secs_f64() * 1e3)
 }
 
 /// Returns a JSON array with an object for each history.
-pub(crate) fn json(results: &[CheckResult]) -> String {
+pub(crate) fn format_json(results: &[CheckResult]) -> String {
     let result = |result: &CheckResult| {
         let partitions: Vec<_> = (result.report.partitions.iter())
             .map(|part| counts_json(part.verdict, part.operations.len(), part.counts))

@@ -38,7 +38,7 @@ impl TestDir {
     }
 
     /// Creates a directory with a generated key/value history.
-    fn generated(service: Service) -> TestDir {
+    fn with_generated_history(service: Service) -> TestDir {
         let plan = Plan { seed: 3, clients: 5, operations: 30, keys: 3, pause: 50, service };
         let mut text = Vec::new();
         log::kv::write(&mut text, &history(plan)).expect("writing to a Vec cannot fail");
@@ -57,9 +57,9 @@ impl TestDir {
     /// Returns stdout, after asserting the exit status and that stderr is empty.
     fn stdout(&self, arguments: &[&str], status: i32) -> String {
         let output = self.run(arguments);
-        assert_eq!(text(output.stderr), "");
+        assert_eq!(utf8(output.stderr), "");
         assert_eq!(output.status.code(), Some(status));
-        text(output.stdout)
+        utf8(output.stdout)
     }
 
     /// Runs the binary with the given outputs. Returns its exit status, and stderr if piped.
@@ -69,27 +69,27 @@ impl TestDir {
         command.current_dir(self.dir.path()).args(arguments).stdout(stdout).stderr(stderr);
         let child = command.spawn().expect("the program starts");
         let output = child.wait_with_output().expect("the program ends");
-        (output.status.code(), text(output.stderr))
+        (output.status.code(), utf8(output.stderr))
     }
 
     /// Runs the binary on invalid input, and returns its one-line error message.
-    fn error(&self, arguments: &[&str]) -> String {
+    fn expect_error(&self, arguments: &[&str]) -> String {
         let output = self.run(arguments);
         assert_eq!(output.status.code(), Some(2));
-        assert_eq!(text(output.stdout), "");
-        let line = text(output.stderr);
+        assert_eq!(utf8(output.stdout), "");
+        let line = utf8(output.stderr);
         assert_eq!(line.matches('\n').count(), 1, "{line}");
         line.trim_end().to_owned()
     }
 }
 
-fn text(bytes: Vec<u8>) -> String {
+fn utf8(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).expect("the program prints UTF-8")
 }
 
 #[test]
 fn exit_status_is_the_verdict() {
-    let good = TestDir::generated(Service::Correct);
+    let good = TestDir::with_generated_history(Service::Correct);
     let line = good.stdout(&["--model", "kv", "history"], 0);
     assert!(line.starts_with("history: linearizable: 150 operations in 3 partitions, "), "{line}");
     assert!(!line.contains("(steps="), "{line}");
@@ -99,7 +99,7 @@ fn exit_status_is_the_verdict() {
     let line = good.stdout(&["--steps", "20", "--counts", "history"], 2);
     assert!(line.starts_with("history: not decided: "), "{line}");
     assert!(line.contains("steps=20 "), "{line}");
-    let bad = TestDir::generated(Service::StaleGet);
+    let bad = TestDir::with_generated_history(Service::StaleGet);
     assert!(bad.stdout(&["history"], 1).starts_with("history: NOT linearizable: "));
     let lines = bad.stdout(&["--full", "history"], 1);
     assert!(lines.contains("\n    client ") && lines.ends_with(" cannot be placed\n"), "{lines}");
@@ -120,7 +120,7 @@ fn register_operation_may_have_an_unknown_outcome() {
 
 #[test]
 fn several_files_print_a_table() {
-    let dir = TestDir::generated(Service::Correct);
+    let dir = TestDir::with_generated_history(Service::Correct);
     fs::write(dir.path("stale"), STALE_READ).expect("the directory is writable");
     assert!(!dir.stdout(&["history", "stale"], 1).contains("insertions"));
     let table = dir.stdout(&["--counts", "history", "stale"], 1);
@@ -135,7 +135,7 @@ fn several_files_print_a_table() {
 
 #[test]
 fn json_has_the_counts_of_every_partition() {
-    let dir = TestDir::generated(Service::Correct);
+    let dir = TestDir::with_generated_history(Service::Correct);
     let json: serde_json::Value =
         serde_json::from_str(&dir.stdout(&["--json", "--full", "history"], 0))
             .expect("the output is JSON");
@@ -148,7 +148,7 @@ fn json_has_the_counts_of_every_partition() {
 
 #[test]
 fn page_is_written() {
-    let dir = TestDir::generated(Service::LostAppend);
+    let dir = TestDir::with_generated_history(Service::LostAppend);
     dir.stdout(&["--page", "page.html", "history"], 1);
     let page = fs::read_to_string(dir.path("page.html")).expect("the page exists");
     assert!(page.contains("\"Verdict\":\"Illegal\""));
@@ -160,7 +160,7 @@ fn invalid_line_of_a_kv_history_is_reported() {
     let kv = |line: &str| {
         let first = r#"{:process 0, :type :invoke, :f :append, :key "4", :value "a"}"#;
         let dir = TestDir::new(&format!("{first}\n{line}\n"));
-        let error = dir.error(&["--page", "page.html", "history"]);
+        let error = dir.expect_error(&["--page", "page.html", "history"]);
         assert!(!Path::new(&dir.path("page.html")).exists());
         error
     };
@@ -204,7 +204,7 @@ fn return_before_the_call_is_reported() {
          {:process 0, :type :ok, :f :get, :key \"k\", :value \"\", :time 9}\n",
     );
     let message = "porcupine: history:2: process 0 returns at 9, before its call at 10";
-    assert_eq!(dir.error(&["history"]), message);
+    assert_eq!(dir.expect_error(&["history"]), message);
 }
 
 #[test]
@@ -223,13 +223,13 @@ fn invalid_line_of_a_jepsen_log_is_reported() {
     ] {
         let dir = TestDir::new(&format!("{STALE_READ}{line}\n"));
         assert_eq!(
-            dir.error(&["--model", "register", "history"]),
+            dir.expect_error(&["--model", "register", "history"]),
             format!("porcupine: history:{}: {message}", 8 + line.lines().count())
         );
     }
 }
 
-/// A failed write never happened, whatever its line says. Other lines do not count.
+/// A failed write has no effect, whatever its value. Unrelated lines are ignored.
 #[test]
 fn jepsen_log_may_have_failures_and_other_lines() {
     let log = "\
@@ -248,8 +248,8 @@ INFO  jepsen.util - 0 :ok :read FOUND
         let dir = TestDir::new(&log.replace("FOUND", found));
         let output = dir.run(&["history"]);
         assert_eq!(output.status.code(), Some(status), "{found}");
-        assert_eq!(text(output.stderr), "history: 2 lines are not operations\n");
-        assert!(text(output.stdout).contains(": 2 operations, "));
+        assert_eq!(utf8(output.stderr), "history: 2 lines are not operations\n");
+        assert!(utf8(output.stdout).contains(": 2 operations, "));
     }
 }
 
@@ -274,13 +274,13 @@ fn histories_of_jepsen_are_checked() {
         for history in [format!("[{lines}]"), tagged, lines] {
             let output = TestDir::new(&history).run(&["history"]);
             assert_eq!(output.status.code(), Some(status), "{history}");
-            assert_eq!(text(output.stderr), "history: 1 line is not an operation\n");
+            assert_eq!(utf8(output.stderr), "history: 1 line is not an operation\n");
         }
     }
     let read = "{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :value 3, :process 0}";
     let output = TestDir::new(read).run(&["history"]);
-    assert!(text(output.stdout).contains("NOT linearizable"));
-    assert!(text(output.stderr).ends_with("if it is the initial value, pass --init 3\n"));
+    assert!(utf8(output.stdout).contains("NOT linearizable"));
+    assert!(utf8(output.stderr).ends_with("if it is the initial value, pass --init 3\n"));
     assert!(TestDir::new(read).stdout(&["--init", "3", "history"], 0).contains(": linearizable"));
 }
 
@@ -308,7 +308,7 @@ fn invalid_history_of_jepsen_is_reported() {
         ("0 :invoke :write 5\n0 :fail :write 5", " all operations failed, so there is nothing"),
         ("0 :invoke :read 5\n1 :invoke :write 6", " no operation ends with :ok, so there is"),
     ] {
-        let error = TestDir::new(history).error(&["history"]);
+        let error = TestDir::new(history).expect_error(&["history"]);
         assert!(error.starts_with(&format!("porcupine: history:{message}")), "{error}");
     }
 }
@@ -316,15 +316,17 @@ fn invalid_history_of_jepsen_is_reported() {
 #[test]
 fn unknown_field_is_an_error_unless_it_is_ignored() {
     let dir = TestDir::new(&EDN_HISTORY.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
-    let error = dir.error(&["history"]);
+    let error = dir.expect_error(&["history"]);
     assert!(error.contains("; unknown fields: :try :zone; "), "{error}");
-    assert!(dir.error(&["--ignore", "try", "history"]).contains("fields: :zone; "));
-    assert!(dir.error(&["--ignore", "key", "history"]).ends_with("this field always matters"));
+    assert!(dir.expect_error(&["--ignore", "try", "history"]).contains("fields: :zone; "));
+    assert!(
+        dir.expect_error(&["--ignore", "key", "history"]).ends_with("this field always matters")
+    );
     assert_eq!(dir.run(&["--ignore", "try,:zone", "history"]).status.code(), Some(1));
 }
 
 #[test]
-fn only_a_possible_initial_value_gets_the_advice() {
+fn init_hint_needs_a_plausible_initial_value() {
     let operation = |f, value| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n");
     for (history, advice) in [
         (operation("read", "0") + &operation("write", "0"), Some("--init 0")),
@@ -337,7 +339,7 @@ fn only_a_possible_initial_value_gets_the_advice() {
             dir.stdout(&["history"], 1);
             continue;
         };
-        let note = text(dir.run(&["history"]).stderr).replace('\'', "");
+        let note = utf8(dir.run(&["history"]).stderr).replace('\'', "");
         assert!(note.ends_with(&format!("pass {advice}\n")), "{note}");
         dir.stdout(&Vec::from_iter(advice.split(' ').chain(["history"])), 0);
     }
@@ -346,11 +348,11 @@ fn only_a_possible_initial_value_gets_the_advice() {
 #[test]
 fn init_does_not_apply_to_a_kv_history() {
     let dir = TestDir::new("0 :invoke :get nil\n0 :ok :get nil");
-    assert!(dir.error(&["--init", "\"a\"", "history"]).contains("--init is for registers"));
+    assert!(dir.expect_error(&["--init", "\"a\"", "history"]).contains("--init is for registers"));
     dir.stdout(&["--init", "\"a\"", "--model", "register", "history"], 1);
 }
 
-/// Both clients return and call at the time 15. Each keeps its own order, and nothing else.
+/// Both clients return and call again at time 15. Only each client's own order is enforced.
 #[test]
 fn equal_times_order_only_the_operations_of_one_client() {
     let operation = |process, f, value, call| {
@@ -373,7 +375,7 @@ fn utf16_colours_and_log_prefixes_are_accepted() {
     let bytes = Vec::from_iter(String::from_iter(lines).encode_utf16().flat_map(u16::to_le_bytes));
     let dir = TestDir::new("");
     fs::write(dir.path("history"), bytes).expect("the directory is writable");
-    let shown = text(dir.run(&["history"]).stdout);
+    let shown = utf8(dir.run(&["history"]).stdout);
     assert!(shown.starts_with("history: NOT linearizable: 3 operations, "), "{shown}");
 }
 
@@ -382,22 +384,22 @@ fn dash_is_the_standard_input() {
     let dir = TestDir::new(STALE_READ);
     let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
     command.arg("-").stdin(fs::File::open(dir.path("history")).expect("the history exists"));
-    let shown = text(command.output().expect("the program starts").stdout);
+    let shown = utf8(command.output().expect("the program starts").stdout);
     assert!(shown.starts_with("-: NOT linearizable: 4 operations, "), "{shown}");
 }
 
 #[test]
-fn pairs_that_may_be_values_get_a_note() {
+fn ambiguous_key_value_pairs_print_a_note() {
     let dir = TestDir::new(
         "0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke :write [3 4]\n0 :ok :write [3 4]\n\
          0 :invoke :read nil\n0 :ok :read [1 2]",
     );
     let output = dir.run(&["history"]);
     assert_eq!(output.status.code(), Some(0));
-    assert!(text(output.stderr).ends_with("pass --one-register\n"));
+    assert!(utf8(output.stderr).ends_with("pass --one-register\n"));
     dir.stdout(&["--one-register", "history"], 1);
     assert_eq!(
-        dir.error(&["--init", "[", "history"]),
+        dir.expect_error(&["--init", "[", "history"]),
         "porcupine: --init: `[` is not one value of EDN"
     );
 }
@@ -407,13 +409,13 @@ fn line_that_is_not_utf8_is_reported() {
     let dir = TestDir::new("");
     let bytes = [STALE_READ.as_bytes(), b"INFO \xff\n"].concat();
     fs::write(dir.path("history"), bytes).expect("the directory is writable");
-    assert_eq!(dir.error(&["history"]), "porcupine: history:9: the line is not UTF-8");
+    assert_eq!(dir.expect_error(&["history"]), "porcupine: history:9: the line is not UTF-8");
 }
 
 #[test]
 fn message_about_a_long_line_is_short() {
     let line = format!("{{:process {}}}", "9".repeat(1_000_000));
-    assert!(TestDir::new(&line).error(&["history"]).len() < 300);
+    assert!(TestDir::new(&line).expect_error(&["history"]).len() < 300);
 }
 
 /// Also checks that a file without operations produces no page.
@@ -430,7 +432,7 @@ fn line_ends_and_byte_order_marks_are_accepted() {
             let message =
                 "porcupine: history:1: the file has no operations, so there is nothing to check";
             let arguments = [model, &["--page", "page.html", "history"]].concat();
-            assert_eq!(dir.error(&arguments), message);
+            assert_eq!(dir.expect_error(&arguments), message);
         }
         assert!(!dir.path("page.html").exists());
     }
@@ -439,13 +441,13 @@ fn line_ends_and_byte_order_marks_are_accepted() {
 #[test]
 fn unreadable_and_unwritable_files_are_reported() {
     let dir = TestDir::new(STALE_READ);
-    assert!(dir.error(&["."]).starts_with("porcupine: .: cannot be read: "));
+    assert!(dir.expect_error(&["."]).starts_with("porcupine: .: cannot be read: "));
     let huge = fs::File::create(dir.path("huge")).expect("the directory is writable");
     huge.set_len(1_000_000_001).expect("a sparse file takes no space");
     let message = "porcupine: huge: cannot be read: the file is larger than the limit of 1000 MB";
-    assert_eq!(dir.error(&["huge"]), message);
+    assert_eq!(dir.expect_error(&["huge"]), message);
     for page in [".", "none/page.html"] {
-        let error = dir.error(&["--page", page, "history"]);
+        let error = dir.expect_error(&["--page", page, "history"]);
         assert!(error.starts_with(&format!("porcupine: {page}: cannot be written: ")));
     }
 }
@@ -462,7 +464,7 @@ fn page_does_not_replace_the_history() {
         ("link", replaces),
         ("symlink", "--page is a symbolic link: name the file itself"),
     ] {
-        assert_eq!(dir.error(&["--page", page, "history"]), format!("porcupine: {message}"));
+        assert_eq!(dir.expect_error(&["--page", page, "history"]), format!("porcupine: {message}"));
     }
     assert_eq!(fs::read_to_string(dir.path("history")).expect("the history exists"), STALE_READ);
 }
@@ -471,26 +473,24 @@ fn page_does_not_replace_the_history() {
 fn invalid_command_line_prints_one_line() {
     let dir = TestDir::new(STALE_READ);
     let model = "porcupine: invalid value 'queue' for '--model <MODEL>': expected register or kv";
-    assert_eq!(dir.error(&["--model", "queue", "history"]), model);
-    assert!(dir.error(&["none"]).starts_with("porcupine: none: cannot be read: "));
+    assert_eq!(dir.expect_error(&["--model", "queue", "history"]), model);
+    assert!(dir.expect_error(&["none"]).starts_with("porcupine: none: cannot be read: "));
     let two = "porcupine: --page shows one history: name one file";
-    assert_eq!(dir.error(&["--page", "p", "history", "history"]), two);
+    assert_eq!(dir.expect_error(&["--page", "p", "history", "history"]), two);
     let unknown = TestDir::new("\n\nnonsense");
     let message = "porcupine: history:1: the file has no operations, only other lines: \
                    expected a history in EDN or JSON, or a log of Jepsen";
-    assert_eq!(unknown.error(&["history"]), message);
-    let negative = dir.error(&["--timeout", "-1", "history"]);
+    assert_eq!(unknown.expect_error(&["history"]), message);
+    let negative = dir.expect_error(&["--timeout", "-1", "history"]);
     assert!(negative.ends_with(", such as 1.5, 45s or 1m30s"), "{negative}");
-    assert!(dir.error(&[]).contains("<FILES>"), "{}", dir.error(&[]));
+    assert!(dir.expect_error(&[]).contains("<FILES>"), "{}", dir.expect_error(&[]));
 }
 
-/// Returns an output whose disk is full.
 #[cfg(target_os = "linux")]
 fn full_disk() -> Stdio {
     fs::File::options().write(true).open("/dev/full").expect("Linux has /dev/full").into()
 }
 
-/// Returns a pipe whose reader is closed.
 #[cfg(target_os = "linux")]
 fn closed_pipe() -> Stdio {
     std::io::pipe().expect("the system has pipes").1.into()
@@ -515,10 +515,10 @@ fn full_disk_fails_and_closed_pipe_does_not() {
 #[test]
 fn control_characters_of_the_input_are_escaped() {
     let dir = TestDir::new("{\"a\x1b[2J\": }\n");
-    let line = dir.error(&["history"]);
+    let line = dir.expect_error(&["history"]);
     assert!(!line.contains(char::is_control), "{line:?}");
     fs::copy(dir.path("history"), dir.path("h\x1b[2J")).expect("the name is valid");
-    assert!(dir.error(&["h\x1b[2J"]).starts_with("porcupine: h\\x1b[2J:1: "));
+    assert!(dir.expect_error(&["h\x1b[2J"]).starts_with("porcupine: h\\x1b[2J:1: "));
 }
 
 /// Add to these lines, but never change one: users have them in their scripts.
@@ -532,7 +532,7 @@ fn the_command_lines_of_the_releases_work() {
         "--init -1 --counts history",
     ] {
         let output = dir.run(&Vec::from_iter(line.split(' ')));
-        assert_eq!((output.status.code(), text(output.stderr)), (Some(1), String::new()), "{line}");
+        assert_eq!((output.status.code(), utf8(output.stderr)), (Some(1), String::new()), "{line}");
     }
 }
 
@@ -550,7 +550,7 @@ fn the_history_of_a_release_is_read() {
 
 /// Returns a history with two writes, 30 lost reads between them, and a read that finds `found`.
 /// Each lost read begins `pause` after an operation of its client.
-fn with_lost_reads(found: &str, pause: usize) -> String {
+fn history_with_lost_reads(found: &str, pause: usize) -> String {
     let mut events = vec![(0, "invoke", "put", "\"a\"", 0), (0, "ok", "put", "\"a\"", 1)];
     for client in 1..=30 {
         let time = 10 * client;
@@ -575,7 +575,7 @@ fn with_lost_reads(found: &str, pause: usize) -> String {
 fn lost_reads_cost_few_steps() {
     for (found, status) in [("\"a\"", 1), ("\"b\"", 0)] {
         for pause in [0, 1] {
-            let dir = TestDir::new(&with_lost_reads(found, pause));
+            let dir = TestDir::new(&history_with_lost_reads(found, pause));
             for option in ["--model=register", "--model=kv", "--no-partition", "--full"] {
                 let output = dir.run(&["--steps=200", option, "history"]);
                 assert_eq!(output.status.code(), Some(status), "{option} {pause}: {output:?}");

@@ -1,33 +1,28 @@
-//! The set of operations that a search has linearized so far.
+//! A compact set of the operations that the linearizability search has ordered so far.
 
 const WORD_BITS: usize = u64::BITS as usize;
 
 /// A set of operation numbers. Each number has one bit in `words`.
 ///
-/// Operations are numbered in the order of their calls. So in most histories
-/// the set contains all operations up to some number, and a few more. A
-/// [window](Bitset::window) leaves out the full words at the start and the
-/// empty words at the end. Two sets are equal if their windows are equal. Even
-/// in a long history, a window is short. So two windows can be compared
-/// quickly.
+/// Operations are numbered in call order, so the set is usually a prefix plus a few more. A
+/// [window](Bitset::window) omits the leading full words and trailing empty ones. It identifies the
+/// set, and stays short and quick to compare even in a long history.
 #[derive(Debug)]
 pub(crate) struct Bitset {
     words: Vec<u64>,
-    /// The index of the first word that has a zero bit.
-    first: usize,
-    /// One past the index of the last nonzero word. Never below `first`.
-    end: usize,
+    full_words: usize,
+    /// One past the index of the last nonzero word. Never below `full_words`.
+    used_words: usize,
 }
 
 impl Bitset {
     /// Creates an empty set that can hold the numbers 0 to `capacity` - 1.
     pub(crate) fn new(capacity: usize) -> Bitset {
-        Bitset { words: vec![0; capacity.div_ceil(WORD_BITS)], first: 0, end: 0 }
+        Bitset { words: vec![0; capacity.div_ceil(WORD_BITS)], full_words: 0, used_words: 0 }
     }
 
-    // The search is generic, so the compiler compiles it in the crate that defines the model.
-    // Without `#[inline]`, the compiler could not inline the functions of this file and of
-    // `entry_list.rs` in that crate.
+    // The generic search is instantiated in the model's crate, so the functions here and in
+    // `entry_list.rs` need `#[inline]` to be inlined there.
 
     /// Adds `number`, which is not in the set.
     #[inline]
@@ -35,9 +30,9 @@ impl Bitset {
         let word = number / WORD_BITS;
         debug_assert_eq!(self.words[word] >> (number % WORD_BITS) & 1, 0, "{number} is in the set");
         self.words[word] |= 1 << (number % WORD_BITS);
-        self.end = self.end.max(word + 1);
-        while self.words.get(self.first) == Some(&u64::MAX) {
-            self.first += 1;
+        self.used_words = self.used_words.max(word + 1);
+        while self.words.get(self.full_words) == Some(&u64::MAX) {
+            self.full_words += 1;
         }
     }
 
@@ -51,18 +46,16 @@ impl Bitset {
             "{number} is not in the set"
         );
         self.words[word] &= !(1 << (number % WORD_BITS));
-        self.first = self.first.min(word);
-        while self.end > 0 && self.words[self.end - 1] == 0 {
-            self.end -= 1;
+        self.full_words = self.full_words.min(word);
+        while self.used_words > 0 && self.words[self.used_words - 1] == 0 {
+            self.used_words -= 1;
         }
     }
 
-    /// Returns the position of the first word that is not full, and the words
-    /// from there to the last word that is not empty. Different sets have
-    /// different results.
+    /// Returns the count of leading full words, and the rest up to the last nonzero word.
     #[inline]
     pub(crate) fn window(&self) -> (usize, &[u64]) {
-        (self.first, &self.words[self.first..self.end])
+        (self.full_words, &self.words[self.full_words..self.used_words])
     }
 }
 

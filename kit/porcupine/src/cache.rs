@@ -1,5 +1,5 @@
-//! Lowe's cache of configurations. A configuration is a pair that the search
-//! has reached: a set of linearized operations, and the state after them.
+//! Memoizes the configurations that the linearizability search has visited (Lowe, 2017). A
+//! configuration is a set of linearized operations and the resulting state.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 
@@ -10,22 +10,18 @@ use crate::bitset::Bitset;
 
 /// The configurations that a search has visited.
 ///
-/// `words` holds the sets of all configurations. `configurations` holds the
-/// states, and where each set starts in `words`. `table` holds only positions
-/// in `configurations`, and hashes. This layout saves memory, and a new
-/// configuration needs no allocation of its own.
+/// All sets share `bitset_words`, and `table` holds only indexes and hashes. This saves memory, and
+/// avoids an allocation per configuration.
 pub(crate) struct Cache<S> {
     table: HashTable<CacheSlot>,
     configurations: Vec<Configuration<S>>,
-    words: Vec<u64>,
+    bitset_words: Vec<u64>,
     /// The total size of the states in bytes, as the model estimates it.
     state_bytes: usize,
 }
 
-/// A slot of the hash table: the position of a configuration, and its hash.
-/// Because the slot holds the hash, the table can grow without reading the
-/// configurations. A lookup reads a stored configuration only if the hashes are
-/// equal. So most lookups of a new configuration read none.
+/// A configuration's index and hash. Storing the hash lets the table grow, and reject most misses,
+/// without reading any configuration.
 struct CacheSlot {
     index: u32,
     hash: u32,
@@ -33,10 +29,10 @@ struct CacheSlot {
 
 /// A set of operations and the state after them.
 struct Configuration<S> {
-    /// The start of the set's window in `words`.
-    start: u32,
+    /// The start of the set's window in `bitset_words`.
+    window_start: u32,
     /// The number of full words before the window.
-    full: u32,
+    full_words: u32,
     state: S,
 }
 
@@ -45,14 +41,13 @@ impl<S: Eq + Hash> Cache<S> {
         Cache {
             table: HashTable::new(),
             configurations: Vec::new(),
-            words: Vec::new(),
+            bitset_words: Vec::new(),
             state_bytes: 0,
         }
     }
 
-    /// Inserts a configuration, and returns whether it is new. For a new
-    /// configuration, calls `keep`, which returns a copy of the state and the
-    /// size of this copy in bytes.
+    /// Inserts a configuration, and returns whether it is new. If so, calls `keep` for a copy of
+    /// the state and its size in bytes.
     ///
     /// # Panics
     ///
@@ -63,10 +58,10 @@ impl<S: Eq + Hash> Cache<S> {
         state: &S,
         keep: impl FnOnce(&S) -> (S, usize),
     ) -> bool {
-        let (full, window) = set.window();
-        let hash = hash_of(full, window, state);
-        let known = self.table.find(widen(hash), |slot| {
-            slot.hash == hash && self.matches(slot.index, full, window, state)
+        let (full_words, window) = set.window();
+        let hash = hash_of(full_words, window, state);
+        let known = self.table.find(widen_hash(hash), |slot| {
+            slot.hash == hash && self.matches(slot.index, full_words, window, state)
         });
         if known.is_some() {
             return false;
@@ -74,50 +69,46 @@ impl<S: Eq + Hash> Cache<S> {
         let (state, bytes) = keep(state);
         let slot = CacheSlot { index: to_u32(self.configurations.len()), hash };
         self.configurations.push(Configuration {
-            start: to_u32(self.words.len()),
-            full: to_u32(full),
+            window_start: to_u32(self.bitset_words.len()),
+            full_words: to_u32(full_words),
             state,
         });
-        self.words.extend_from_slice(window);
+        self.bitset_words.extend_from_slice(window);
         self.state_bytes += bytes;
-        self.table.insert_unique(widen(hash), slot, |slot| widen(slot.hash));
+        self.table.insert_unique(widen_hash(hash), slot, |slot| widen_hash(slot.hash));
         true
     }
 
-    /// Returns the number of configurations.
     pub(crate) fn len(&self) -> usize {
         self.configurations.len()
     }
 
-    /// Estimates the memory of the cache. The estimate depends only on the
-    /// configurations that were inserted, so a memory limit ends the search at
-    /// the same step in every run.
-    pub(crate) fn bytes(&self) -> usize {
+    /// The estimate is deterministic, so a memory limit always stops a search at the same step.
+    pub(crate) fn memory_bytes(&self) -> usize {
         // Each bucket takes the size of a `CacheSlot` plus one byte. The table has 8/7 to 16/7
         // buckets per configuration, so the estimate uses the mean, 12/7.
         const BUCKET_BYTES: usize = (size_of::<CacheSlot>() + 1) * 12 / 7;
         self.configurations.len() * (size_of::<Configuration<S>>() + BUCKET_BYTES)
-            + size_of_val(self.words.as_slice())
+            + size_of_val(self.bitset_words.as_slice())
             + self.state_bytes
     }
 
     /// Returns whether the configuration at `index` has this set and state.
-    fn matches(&self, index: u32, full: usize, window: &[u64], state: &S) -> bool {
+    fn matches(&self, index: u32, full_words: usize, window: &[u64], state: &S) -> bool {
         let known = &self.configurations[index as usize];
-        let start = known.start as usize;
+        let start = known.window_start as usize;
         let next = self.configurations.get(index as usize + 1);
-        let end = next.map_or(self.words.len(), |next| next.start as usize);
-        // A window is only one or two words, so a loop is faster than a call to
-        // memcmp.
-        known.full as usize == full
-            && self.words[start..end].iter().eq(window)
+        let end = next.map_or(self.bitset_words.len(), |next| next.window_start as usize);
+        // A window is only one or two words, so a loop is faster than `memcmp`.
+        known.full_words as usize == full_words
+            && self.bitset_words[start..end].iter().eq(window)
             && known.state == *state
     }
 }
 
-fn hash_of<S: Hash>(full: usize, window: &[u64], state: &S) -> u32 {
+fn hash_of<S: Hash>(full_words: usize, window: &[u64], state: &S) -> u32 {
     let mut hasher = FixedState::default().build_hasher();
-    hasher.write_usize(full);
+    hasher.write_usize(full_words);
     for &word in window {
         hasher.write_u64(word);
     }
@@ -125,10 +116,9 @@ fn hash_of<S: Hash>(full: usize, window: &[u64], state: &S) -> u32 {
     hasher.finish() as u32
 }
 
-/// Spreads a 32-bit hash over 64 bits, because the hash table uses the lowest
-/// and the highest bits of a 64-bit hash.
+/// Spreads a hash over 64 bits, because the table uses both the lowest and the highest bits.
 #[inline]
-fn widen(hash: u32) -> u64 {
+fn widen_hash(hash: u32) -> u64 {
     u64::from(hash).wrapping_mul(0x9e37_79b9_7f4a_7c15)
 }
 

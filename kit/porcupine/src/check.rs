@@ -1,5 +1,4 @@
-//! Checks a whole history: searches its [partitions](crate::Model::partition)
-//! in turn, within limits.
+//! Checks a history by searching its [partitions](crate::Model::partition) in turn, within limits.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
@@ -13,22 +12,19 @@ use crate::{EventError, HistoryEvent, Model, Operation, operations_of};
 ///
 /// One partition may be refuted immediately while another takes forever. Small slices find the
 /// first refutation early, and switching is cheap.
-const SLICE_STEPS: u64 = 512;
+const STEPS_PER_SLICE: u64 = 512;
 
 /// If a batch of steps takes longer than this, the limits are checked after the next single step.
 const SLOW_BATCH_TIME: Duration = Duration::from_millis(1);
 
 /// Limits on the cost of a check, over all partitions together.
 ///
-/// Steps and bytes depend only on the history, so a check with only these
-/// limits has the same verdict in every run. A time limit does not have this
-/// property.
+/// Step and byte limits give the same verdict in every run. A time limit does not.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
     /// The maximum number of calls of [`Model::step`].
     pub steps: Option<u64>,
-    /// The maximum memory for configurations in bytes, as the checker estimates
-    /// it.
+    /// The maximum estimated memory for configurations, in bytes.
     pub bytes: Option<usize>,
     /// The maximum time on the machine's clock.
     pub time: Option<Duration>,
@@ -43,8 +39,7 @@ impl Limits {
     pub const REPLAYABLE: Limits =
         Limits { steps: Some(4_000_000), bytes: Some(200_000_000), time: None };
 
-    /// A time limit of one second, as in the course, and a memory limit of 1
-    /// GB.
+    /// One second, as in the course, and 1 GB.
     pub const ONE_SECOND: Limits =
         Limits { steps: None, bytes: Some(1_000_000_000), time: Some(Duration::from_secs(1)) };
 }
@@ -59,7 +54,7 @@ pub fn check_operations<M: Model>(
     history: &[Operation<M::Input, M::Output>],
     limits: Limits,
 ) -> Report {
-    Check::new(model, history, limits, false).run()
+    Checker::new(model, history, limits, false).run()
 }
 
 /// Checks a history and collects the data for its [page](crate::Page). Searches
@@ -74,11 +69,10 @@ pub fn check_operations_verbose<M: Model>(
     history: &[Operation<M::Input, M::Output>],
     limits: Limits,
 ) -> Report {
-    Check::new(model, history, limits, true).run()
+    Checker::new(model, history, limits, true).run()
 }
 
-/// Checks a history of events, as [`check_operations`] checks a history of
-/// operations.
+/// Like [`check_operations`], for a history of events.
 ///
 /// # Errors
 /// If the events are not a history; see [`operations_of`].
@@ -94,19 +88,17 @@ pub fn check_events<M: Model>(
 pub(crate) struct Budget {
     limits: Limits,
     deadline: Option<Instant>,
-    /// The number of steps of all partitions so far.
-    steps: AtomicU64,
+    steps_used: AtomicU64,
     /// The memory of the undecided searches, in bytes.
-    bytes: AtomicUsize,
+    bytes_used: AtomicUsize,
 }
 
 /// A check in progress.
-pub(crate) struct Check<'a, M: Model> {
+pub(crate) struct Checker<'a, M: Model> {
     pub(crate) verbose: bool,
     pub(crate) budget: Budget,
     partitions: Vec<PartitionReport>,
-    /// The searches of the undecided partitions, each with the partition's
-    /// position in `partitions`.
+    /// The unfinished searches, each with its index in `partitions`.
     pub(crate) undecided: Vec<(usize, Search<'a, M>)>,
 }
 
@@ -114,28 +106,28 @@ impl Budget {
     fn new(limits: Limits) -> Budget {
         // If the clock cannot represent the deadline, there is no time limit.
         let deadline = limits.time.and_then(|time| Instant::now().checked_add(time));
-        Budget { limits, deadline, steps: AtomicU64::new(0), bytes: AtomicUsize::new(0) }
+        Budget { limits, deadline, steps_used: AtomicU64::new(0), bytes_used: AtomicUsize::new(0) }
     }
 
-    /// Searches a partition for at most `SLICE_STEPS` steps, or until a limit. A model's steps
+    /// Searches a partition for at most `STEPS_PER_SLICE` steps, or until a limit. A model's steps
     /// may be slow or need much memory, so this checks the limits after one step, and doubles the
     /// interval only while steps are fast.
     pub(crate) fn run_slice<M: Model>(&self, search: &mut Search<'_, M>) -> Verdict {
-        let steps = self.steps.load(Relaxed);
+        let steps = self.steps_used.load(Relaxed);
         let mut left = self
             .limits
             .steps
-            .map_or(SLICE_STEPS, |limit| limit.saturating_sub(steps))
-            .min(SLICE_STEPS);
+            .map_or(STEPS_PER_SLICE, |limit| limit.saturating_sub(steps))
+            .min(STEPS_PER_SLICE);
         let mut part = 1;
         loop {
             let start = self.deadline.map(|_| Instant::now());
-            let (steps, bytes) = (search.counts().steps, search.bytes());
+            let (steps, bytes) = (search.counts().steps, search.memory_bytes());
             let verdict = search.run(part.min(left));
             let ran = search.counts().steps - steps;
             left -= ran;
-            self.steps.fetch_add(ran, Relaxed);
-            self.bytes.fetch_add(search.bytes() - bytes, Relaxed);
+            self.steps_used.fetch_add(ran, Relaxed);
+            self.bytes_used.fetch_add(search.memory_bytes() - bytes, Relaxed);
             if verdict != Verdict::Unknown || left == 0 || self.is_exhausted() {
                 return verdict;
             }
@@ -145,19 +137,19 @@ impl Budget {
     }
 
     pub(crate) fn is_exhausted(&self) -> bool {
-        self.limits.steps.is_some_and(|limit| self.steps.load(Relaxed) >= limit)
-            || self.limits.bytes.is_some_and(|limit| self.bytes.load(Relaxed) > limit)
+        self.limits.steps.is_some_and(|limit| self.steps_used.load(Relaxed) >= limit)
+            || self.limits.bytes.is_some_and(|limit| self.bytes_used.load(Relaxed) > limit)
             || self.deadline.is_some_and(|deadline| Instant::now() > deadline)
     }
 }
 
-impl<'a, M: Model> Check<'a, M> {
+impl<'a, M: Model> Checker<'a, M> {
     pub(crate) fn new(
         model: &'a M,
         history: &'a [Operation<M::Input, M::Output>],
         limits: Limits,
         verbose: bool,
-    ) -> Check<'a, M> {
+    ) -> Checker<'a, M> {
         for (at, Operation { call, ret, .. }) in history.iter().enumerate() {
             assert!(call <= ret, "operation {at} returns at {ret}, before its call at {call}");
         }
@@ -172,7 +164,7 @@ impl<'a, M: Model> Check<'a, M> {
                 partial_linearizations: Vec::new(),
             });
         }
-        Check { verbose, budget: Budget::new(limits), partitions, undecided }
+        Checker { verbose, budget: Budget::new(limits), partitions, undecided }
     }
 
     fn run(mut self) -> Report {
@@ -182,12 +174,11 @@ impl<'a, M: Model> Check<'a, M> {
                 break;
             }
         }
-        self.report()
+        self.into_report()
     }
 
-    /// Searches each undecided partition for at most `SLICE_STEPS` steps. Returns
-    /// whether a partition was refuted. Stops early when a limit is reached.
-    /// Unless the check is verbose, it also stops at the first refutation.
+    /// Runs one slice of each undecided partition, and returns whether any was refuted. Stops at a
+    /// limit or, unless verbose, at the first refutation.
     fn run_round(&mut self) -> bool {
         let mut refuted = false;
         for (at, mut search) in std::mem::take(&mut self.undecided) {
@@ -200,15 +191,14 @@ impl<'a, M: Model> Check<'a, M> {
             if verdict == Verdict::Unknown {
                 self.undecided.push((at, search));
             } else {
-                self.record(at, search, verdict);
+                self.record_verdict(at, search, verdict);
             }
         }
         refuted
     }
 
-    /// Records the result of a search.
-    pub(crate) fn record(&mut self, at: usize, search: Search<'a, M>, verdict: Verdict) {
-        self.budget.bytes.fetch_sub(search.bytes(), Relaxed);
+    pub(crate) fn record_verdict(&mut self, at: usize, search: Search<'a, M>, verdict: Verdict) {
+        self.budget.bytes_used.fetch_sub(search.memory_bytes(), Relaxed);
         let partition = &mut self.partitions[at];
         partition.verdict = verdict;
         partition.counts = search.counts();
@@ -216,9 +206,9 @@ impl<'a, M: Model> Check<'a, M> {
     }
 
     /// Ends the searches that are still open, and returns the report.
-    pub(crate) fn report(mut self) -> Report {
+    pub(crate) fn into_report(mut self) -> Report {
         for (at, search) in std::mem::take(&mut self.undecided) {
-            self.record(at, search, Verdict::Unknown);
+            self.record_verdict(at, search, Verdict::Unknown);
         }
         let any = |verdict| self.partitions.iter().any(|part| part.verdict == verdict);
         let verdict = if any(Verdict::Illegal) {

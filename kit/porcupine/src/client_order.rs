@@ -19,7 +19,7 @@ pub struct InOrder<'a, M: Model> {
     history: &'a [Operation<M::Input, M::Output>],
     /// Maps an operation to the same client's operation that returns at the time of its call.
     predecessors: BTreeMap<usize, usize>,
-    /// The operations that are predecessors.
+    /// The operations that have a successor waiting for them.
     awaited: BTreeSet<usize>,
 }
 
@@ -57,7 +57,7 @@ impl<'a, M: Model> InOrder<'a, M> {
 impl<M: Model> Model for InOrder<'_, M> {
     type Input = usize;
     type Output = ();
-    /// Also has the predecessors that have taken effect, while their successors have not.
+    /// The model's state, and the linearized predecessors whose successors are still pending.
     type State = (M::State, BTreeSet<usize>);
 
     fn init(&self) -> Self::State {
@@ -76,7 +76,7 @@ impl<M: Model> Model for InOrder<'_, M> {
     }
 
     fn is_lost_read(&self, at: &usize, (): &()) -> bool {
-        // The read may change the set of predecessors, but that never refuses another operation.
+        // The read may change the set of predecessors, but that never blocks an operation.
         let Operation { input, output, .. } = &self.history[*at];
         self.model.is_lost_read(input, output)
     }

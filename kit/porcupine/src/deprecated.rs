@@ -38,19 +38,21 @@ mod tests {
 
     #[test]
     fn the_old_names_work() {
-        fn one_call<I, O>(input: I, output: O) -> [Event<I, O>; 2] {
+        fn call_and_return<I, O>(input: I, output: O) -> [Event<I, O>; 2] {
             [EventKind::Call(input), EventKind::Return(output)].map(|kind| Event {
                 client: 0,
                 id: 0,
                 kind,
             })
         }
-        let get =
-            one_call(kv::Input::Get { key: "k".into() }, kv::Output::Value("never written".into()));
+        let get = call_and_return(
+            kv::Input::Get { key: "k".into() },
+            kv::Output::Value("never written".into()),
+        );
         let history = operations_of(get).expect("the call returns");
         let report = check_operations(&kv::Foresight::of(&history), &history, Limits::REPLAYABLE);
         assert_eq!(report.verdict, Verdict::Illegal);
-        let write = one_call(register::Input::Write(1), register::Output::Written);
+        let write = call_and_return(register::Input::Write(1), register::Output::Written);
         let report = check_events(&register::RegisterModel::default(), write, Limits::REPLAYABLE);
         assert_eq!(report.expect("the call returns").verdict, Verdict::Ok);
     }

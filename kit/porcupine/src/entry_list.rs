@@ -6,11 +6,9 @@ use crate::Operation;
 /// The slot of the sentinel, which precedes the first entry and follows the last.
 const HEAD: u32 = 0;
 
-/// A circular, doubly linked list over an array. An entry that is taken out
-/// keeps its links. So the list can put the entry back without a search.
-/// The entry that was taken out last must be put back first (Knuth's "dancing
-/// links").
-pub(crate) struct Entries {
+/// A circular, doubly linked list in an array. A removed entry keeps its links, so entries can be
+/// restored in constant time, in reverse order of removal (Knuth's "dancing links").
+pub(crate) struct EntryList {
     entries: Vec<Entry>,
     /// For each operation number, its position in the history.
     positions: Vec<usize>,
@@ -22,35 +20,29 @@ struct Entry {
     previous: u32,
     next: u32,
     /// For a call, the number of its operation in this partition.
-    number: u32,
+    op_number: u32,
     /// For a call, the slot of its return; `HEAD` for returns.
-    ret: u32,
+    return_slot: u32,
 }
 
-/// The kind of an entry.
 pub(crate) enum EntryKind {
     /// The call of the operation with this number.
     Call(usize),
-    /// The return of an operation that is still in the list. The operation
-    /// should have taken effect before this return.
+    /// A return whose operation should already have been linearized.
     Return,
 }
 
-impl Entries {
+impl EntryList {
     /// Creates the list for the operations at `positions` of the history.
     /// Operations are numbered in the order of their calls.
     ///
-    /// Intervals are closed: an operation that ends at some time is concurrent
-    /// with an operation that starts at the same time. So at equal times, calls
-    /// come before returns.
-    pub(crate) fn new<I, O>(history: &[Operation<I, O>], positions: &[usize]) -> Entries {
+    /// Intervals are closed, so at equal times calls come before returns and the two overlap.
+    pub(crate) fn new<I, O>(history: &[Operation<I, O>], positions: &[usize]) -> EntryList {
         let operations = positions.iter().map(|&position| &history[position]).enumerate();
         let order_of = |&(time, is_return, _): &(i64, bool, usize)| (time, is_return);
         let mut times: Vec<_> =
             operations.clone().map(|(index, call)| (call.call, false, index)).collect();
-        // First sort the calls alone, and then add the returns. In most histories the returns are
-        // already in order. So the second sort only merges the sorted calls with the sorted
-        // returns.
+        // Sort the calls first. Returns are usually in order, so the second sort is only a merge.
         times.sort_by_key(order_of);
         times.extend(operations.map(|(index, call)| (call.ret, true, index)));
         times.sort_by_key(order_of);
@@ -64,57 +56,56 @@ impl Entries {
             entry.previous = slot - 1;
             entry.next = (slot + 1) % size;
             if is_return {
-                entries[calls[index] as usize].ret = slot;
+                entries[calls[index] as usize].return_slot = slot;
             } else {
-                entry.number = order.len() as u32;
+                entry.op_number = order.len() as u32;
                 calls[index] = slot;
                 order.push(positions[index]);
             }
         }
         entries[HEAD as usize] = Entry { previous: size - 1, next: 1 % size, ..Entry::default() };
-        Entries { entries, positions: order }
+        EntryList { entries, positions: order }
     }
 
     /// Returns whether all operations have been taken out.
     #[inline]
     pub(crate) fn is_empty(&self) -> bool {
-        self.first() == HEAD
+        self.first_slot() == HEAD
     }
 
-    /// Returns the first entry's slot.
     #[inline]
-    pub(crate) fn first(&self) -> u32 {
+    pub(crate) fn first_slot(&self) -> u32 {
         self.entries[HEAD as usize].next
     }
 
     /// Returns the next entry's slot. A call always has a successor, because its return follows.
     #[inline]
-    pub(crate) fn after(&self, slot: u32) -> u32 {
+    pub(crate) fn next_slot(&self, slot: u32) -> u32 {
         self.entries[slot as usize].next
     }
 
-    /// Returns the slot of the return that matches `call`.
     #[inline]
-    pub(crate) fn return_of(&self, call: u32) -> u32 {
-        self.entries[call as usize].ret
+    pub(crate) fn return_slot(&self, call: u32) -> u32 {
+        self.entries[call as usize].return_slot
     }
 
-    /// Returns the kind of the entry at `slot`.
     #[inline]
     pub(crate) fn kind(&self, slot: u32) -> EntryKind {
         let entry = self.entries[slot as usize];
-        if entry.ret == HEAD { EntryKind::Return } else { EntryKind::Call(entry.number as usize) }
+        if entry.return_slot == HEAD {
+            EntryKind::Return
+        } else {
+            EntryKind::Call(entry.op_number as usize)
+        }
     }
 
-    /// Returns the number of the operation called at `slot`.
     #[inline]
-    pub(crate) fn number(&self, slot: u32) -> usize {
-        self.entries[slot as usize].number as usize
+    pub(crate) fn op_number(&self, slot: u32) -> usize {
+        self.entries[slot as usize].op_number as usize
     }
 
-    /// Returns the position of operation `number` in the history.
     #[inline]
-    pub(crate) fn position(&self, number: usize) -> usize {
+    pub(crate) fn history_index(&self, number: usize) -> usize {
         self.positions[number]
     }
 
@@ -122,14 +113,13 @@ impl Entries {
     #[inline]
     pub(crate) fn remove(&mut self, call: u32) {
         self.unlink(call);
-        self.unlink(self.entries[call as usize].ret);
+        self.unlink(self.entries[call as usize].return_slot);
     }
 
-    /// Puts the operation called at `call` back. The caller must put operations
-    /// back in the reverse order in which it took them out.
+    /// Undoes `remove`. Operations must be restored in reverse order of removal.
     #[inline]
     pub(crate) fn restore(&mut self, call: u32) {
-        self.relink(self.entries[call as usize].ret);
+        self.relink(self.entries[call as usize].return_slot);
         self.relink(call);
     }
 

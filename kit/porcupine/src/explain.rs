@@ -6,10 +6,10 @@ use crate::report::{PartitionReport, Verdict};
 use crate::{Model, Operation, Report};
 
 /// Longer texts are truncated in the middle.
-const MAX_CHARS: usize = 200;
+const MAX_TEXT_CHARS: usize = 200;
 
 /// The characters kept at each end of a truncated text. Appends add to the end, so it keeps more.
-const KEPT_CHARS: (usize, usize) = (50, 120);
+const HEAD_TAIL_CHARS: (usize, usize) = (50, 120);
 
 /// Describes the first operation that cannot be linearized, for example:
 /// `client 0: get('6') -> 'x 2' between 1.2040 s and 1.3770 s cannot be placed`.
@@ -44,8 +44,8 @@ pub(crate) fn describe_failure<M: Model>(
 /// Returns whether the times of a history are nanoseconds. Some histories have no
 /// times, only an order; their times are small numbers.
 pub(crate) fn is_in_nanoseconds<I, O>(history: &[Operation<I, O>]) -> bool {
-    const MILLISECOND: i64 = 1_000_000;
-    history.iter().any(|operation| operation.ret >= MILLISECOND)
+    const NANOS_PER_MILLI: i64 = 1_000_000;
+    history.iter().any(|operation| operation.ret >= NANOS_PER_MILLI)
 }
 
 /// Truncates a long text in the middle. Returns `None` if the text is short.
@@ -55,10 +55,10 @@ pub(crate) fn truncated(text: &str) -> Option<String> {
 
 /// Truncates a text with a known number of characters, in constant time.
 pub(crate) fn truncated_with_len(text: &str, length: usize) -> Option<String> {
-    if length <= MAX_CHARS {
+    if length <= MAX_TEXT_CHARS {
         return None;
     }
-    let (head, tail) = KEPT_CHARS;
+    let (head, tail) = HEAD_TAIL_CHARS;
     let start = &text[..text.char_indices().nth(head)?.0];
     let end = &text[text.char_indices().nth_back(tail - 1)?.0..];
     Some(format!("{start}… {} characters …{end}", length - head - tail))
@@ -92,7 +92,7 @@ mod tests {
     use crate::register::{RegisterInput, RegisterModel, RegisterOutput};
 
     #[test]
-    fn the_operation_that_cannot_be_placed_is_named() {
+    fn explanation_names_the_non_linearizable_operation() {
         let read = |client, value, call: i64, ret: i64| Operation {
             client,
             input: RegisterInput::Read,

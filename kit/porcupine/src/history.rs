@@ -10,8 +10,7 @@ use std::fmt;
 /// [`Model::is_lost_read`](crate::Model::is_lost_read).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation<I, O> {
-    /// The client. Only the [page](crate::Page) uses the client. The verdict
-    /// does not depend on the client.
+    /// The client. It appears on the [page](crate::Page), but does not affect the verdict.
     pub client: usize,
     /// The input.
     pub input: I,
@@ -28,8 +27,7 @@ pub struct Operation<I, O> {
 pub struct HistoryEvent<I, O> {
     /// The client.
     pub client: usize,
-    /// A number that identifies the operation. The call and the return of an
-    /// operation have the same id, and no other event has this id.
+    /// The operation's unique ID, shared by its call and its return.
     pub id: usize,
     /// A call with its input, or a return with its output.
     pub kind: EventKind<I, O>,
@@ -44,14 +42,12 @@ pub enum EventKind<I, O> {
     Return(O),
 }
 
-/// The reason why a list of events is not a valid history. Each variant holds
-/// the position of the wrong event in the list.
+/// Why a list of events is not a valid history. Each variant holds the bad event's index.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EventError {
     /// A call with the id of an earlier call.
     CalledTwice(usize),
-    /// A return from an operation that is not in progress, because the
-    /// operation has not been called or has already returned.
+    /// A return from an operation that was never called or has already returned.
     NotOpen(usize),
     /// A call without a return.
     NeverReturned(usize),

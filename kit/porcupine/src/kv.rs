@@ -44,8 +44,7 @@ impl KvInput {
 /// The output of an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KvOutput {
-    /// The value that a get read, or the value before an append. The course's
-    /// appends return this value since 2024.
+    /// The value that a get read or, since the 2024 course, the value before an append.
     Value(Text),
     /// No value. This is the output of a put, of an append before 2024, and of
     /// any operation that never returned.
@@ -57,8 +56,7 @@ pub enum KvOutput {
 #[derive(Clone, Copy, Debug, Default)]
 pub struct KvModel;
 
-/// Applies an operation to a value. Returns the value after the operation, or
-/// `None` if the output does not fit the value.
+/// Returns the value after an operation, or `None` if its output is inconsistent with `value`.
 fn apply(value: &Text, input: &KvInput, output: &KvOutput) -> Option<Text> {
     let found = match output {
         KvOutput::Value(read) => read == value,
@@ -119,7 +117,7 @@ impl Model for KvModel {
     }
 
     fn describe_change(&self, before: &Text, after: &Text) -> Option<(usize, String)> {
-        after.appended_to(before).map(|piece| (1, format!("{piece}'")))
+        after.suffix_after(before).map(|piece| (1, format!("{piece}'")))
     }
 
     fn state_bytes(&self, _: &Text) -> usize {
@@ -127,9 +125,8 @@ impl Model for KvModel {
     }
 }
 
-/// A model of the same service without partitions. Its state holds the values
-/// of all keys. This model is much slower. Its purpose is to test the checker
-/// and the other models.
+/// An unpartitioned model whose state holds all keys. It is much slower, and exists to test the
+/// checker and the other models.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct WholeKvModel;
 

@@ -82,7 +82,7 @@
 //!   and compares only the window.
 //! * Values of the key/value model are [`Text`]s. The value after an append
 //!   shares the storage of the value before it, so a new state needs memory
-//!   only for the appended piece. A comparison of two texts starts at their
+//!   only for the appended chunk. A comparison of two texts starts at their
 //!   ends and goes backwards. It stops when the remaining parts are known to be
 //!   equal. With a [`TextPool`], recorded values share storage in the same way.
 //! * [`kv::ReadAwareKvModel`] knows which values a history reads. If the

@@ -63,9 +63,8 @@ pub enum Outcome<O> {
 pub struct Pairing<I, O> {
     operations: Vec<Operation<I, Outcome<O>>>,
     /// For each process, the position of its operation in progress.
-    open: BTreeMap<usize, usize>,
-    /// For each process, the time of its last return.
-    returned: BTreeMap<usize, i64>,
+    in_progress: BTreeMap<usize, usize>,
+    last_return_times: BTreeMap<usize, i64>,
     last_time: i64,
 }
 
@@ -74,8 +73,8 @@ impl<I, O> Default for Pairing<I, O> {
     fn default() -> Self {
         Pairing {
             operations: Vec::new(),
-            open: BTreeMap::new(),
-            returned: BTreeMap::new(),
+            in_progress: BTreeMap::new(),
+            last_return_times: BTreeMap::new(),
             last_time: 0,
         }
     }
@@ -88,10 +87,10 @@ impl<I, O> Pairing<I, O> {
     ///
     /// If the process has an operation in progress, or one that has returned after `call`.
     pub fn invoke(&mut self, process: usize, input: I, call: i64) -> Result<(), String> {
-        if self.open.insert(process, self.operations.len()).is_some() {
+        if self.in_progress.insert(process, self.operations.len()).is_some() {
             return Err(format!("process {process} invokes again before its operation returns"));
         }
-        if let Some(ret) = self.returned.get(&process).filter(|&&ret| call < ret) {
+        if let Some(ret) = self.last_return_times.get(&process).filter(|&&ret| call < ret) {
             return Err(format!("process {process} invokes at {call}, before its return at {ret}"));
         }
         self.last_time = self.last_time.max(call);
@@ -113,8 +112,8 @@ impl<I, O> Pairing<I, O> {
         ret: i64,
         outcome: impl FnOnce(&I) -> Result<Outcome<O>, String>,
     ) -> Result<(), String> {
-        let open = self.open.remove(&process);
-        let at = open.ok_or_else(|| {
+        let in_progress = self.in_progress.remove(&process);
+        let at = in_progress.ok_or_else(|| {
             format!("process {process} returns from an operation that it did not invoke")
         })?;
         let operation = &mut self.operations[at];
@@ -128,7 +127,7 @@ impl<I, O> Pairing<I, O> {
         operation.ret = ret;
         operation.output = outcome(&operation.input)?;
         if matches!(operation.output, Outcome::Known(_)) {
-            self.returned.insert(process, ret);
+            self.last_return_times.insert(process, ret);
         }
         Ok(())
     }

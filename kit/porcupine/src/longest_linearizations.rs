@@ -8,25 +8,25 @@ use std::collections::BTreeSet;
 /// has linearized so far. For each operation, keeps the first of the longest
 /// stacks that contained it.
 ///
-/// No step copies the stack. All stacks form a tree, in which a stack is a node. A level learns
-/// of the stacks above it when these are popped.
+/// To avoid copying, each stack is a node in a shared tree. Popping a level propagates its longest
+/// stack to the level below.
 pub(crate) struct LongestTracker {
     /// Each pushed operation, and the node below it. Node 0 is the empty stack.
     nodes: Vec<(u32, u32)>,
     /// For each level, its node and the longest stack that is known to begin with it.
-    stack: Vec<(u32, Stack)>,
+    stack: Vec<(u32, StackRef)>,
     /// For each operation number, the longest stack from which it has been popped.
-    best: Vec<Stack>,
+    longest_by_op: Vec<StackRef>,
 }
 
 #[derive(Clone, Copy, Default)]
-struct Stack {
+struct StackRef {
     node: u32,
     length: u32,
 }
 
-impl Stack {
-    fn keep_longer(&mut self, later: Stack) {
+impl StackRef {
+    fn keep_longer(&mut self, later: StackRef) {
         if later.length > self.length {
             *self = later;
         }
@@ -36,31 +36,33 @@ impl Stack {
 impl LongestTracker {
     /// Creates an empty record for operations 0 to `operations` - 1.
     pub(crate) fn new(operations: usize) -> Self {
-        Self { nodes: vec![(0, 0)], stack: Vec::new(), best: vec![Stack::default(); operations] }
+        Self {
+            nodes: vec![(0, 0)],
+            stack: Vec::new(),
+            longest_by_op: vec![StackRef::default(); operations],
+        }
     }
 
-    /// Pushes an operation.
     pub(crate) fn push(&mut self, number: usize) {
         let node = self.nodes.len() as u32;
         self.nodes.push((number as u32, self.stack.last().map_or(0, |(below, _)| *below)));
-        self.stack.push((node, Stack { node, length: self.stack.len() as u32 + 1 }));
+        self.stack.push((node, StackRef { node, length: self.stack.len() as u32 + 1 }));
     }
 
-    /// Pops the last operation.
     pub(crate) fn pop(&mut self) {
         let Some((node, longest)) = self.stack.pop() else { return };
-        self.best[self.nodes[node as usize].0 as usize].keep_longer(longest);
+        self.longest_by_op[self.nodes[node as usize].0 as usize].keep_longer(longest);
         if let Some((_, below)) = self.stack.last_mut() {
             below.keep_longer(longest);
         }
     }
 
     /// Returns the distinct stacks that were kept, longest first, then by content.
-    pub(crate) fn distinct(mut self) -> Vec<Vec<u32>> {
+    pub(crate) fn into_linearizations(mut self) -> Vec<Vec<u32>> {
         while !self.stack.is_empty() {
             self.pop();
         }
-        let tops: BTreeSet<u32> = self.best.iter().map(|stack| stack.node).collect();
+        let tops: BTreeSet<u32> = self.longest_by_op.iter().map(|stack| stack.node).collect();
         let numbers = |mut node: u32| {
             let mut numbers = Vec::new();
             while node != 0 {

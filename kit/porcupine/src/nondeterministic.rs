@@ -1,5 +1,4 @@
-//! Models of services that may choose among several next states, even if the
-//! input and the output are the same.
+//! Models services in which the same input and output can lead to several states.
 
 use std::fmt::Debug;
 use std::hash::{BuildHasher, Hash, Hasher};
@@ -21,8 +20,7 @@ pub trait NondeterministicModel {
     /// Returns the possible initial states.
     fn init(&self) -> Vec<Self::State>;
 
-    /// Returns the states that may follow `state`. Returns no state if `state`
-    /// does not allow this output.
+    /// Returns the possible next states, or none if `state` does not allow this output.
     fn step(
         &self,
         state: &Self::State,
@@ -75,8 +73,7 @@ impl<S: Eq> States<S> {
 
 impl<S: Eq> PartialEq for States<S> {
     fn eq(&self, other: &States<S>) -> bool {
-        // Neither set has duplicates. So two sets of the same length are equal if
-        // one contains all states of the other.
+        // Neither set has duplicates, so equal length and inclusion imply equality.
         self.0.len() == other.0.len() && self.0.iter().all(|state| other.0.contains(state))
     }
 }

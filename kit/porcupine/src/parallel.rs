@@ -6,7 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::thread;
 
-use crate::check::{Check, Limits};
+use crate::check::{Checker, Limits};
 use crate::report::{Report, Verdict};
 use crate::{Model, Operation};
 
@@ -34,7 +34,7 @@ where
     M::Output: Sync,
     M::State: Send,
 {
-    let mut check = Check::new(model, history, limits, verbose);
+    let mut check = Checker::new(model, history, limits, verbose);
     let searches = VecDeque::from(std::mem::take(&mut check.undecided));
     let cores = thread::available_parallelism().map_or(1, usize::from);
     let threads = cores.min(searches.len());
@@ -42,7 +42,7 @@ where
     let is_refuted = AtomicBool::new(false);
     let search_in_turn = || {
         while !check.budget.is_exhausted() && (verbose || !is_refuted.load(Relaxed)) {
-            // If no search waits, the other threads have all searches that are left.
+            // If the queue is empty, other threads are running all remaining searches.
             let Some((at, mut search)) = lock(&waiting).pop_front() else { return };
             match check.budget.run_slice(&mut search) {
                 Verdict::Unknown => lock(&waiting).push_back((at, search)),
@@ -60,13 +60,12 @@ where
     });
     check.undecided = lock(&waiting).drain(..).collect();
     for (at, search, verdict) in lock(&ended).drain(..) {
-        check.record(at, search, verdict);
+        check.record_verdict(at, search, verdict);
     }
-    check.report()
+    check.into_report()
 }
 
-/// Locks a list. If a thread panics, the scope panics too, so the lists are never used
-/// after a panic.
+/// Ignores poisoning: a thread's panic propagates through the scope, so no result is used.
 fn lock<T>(list: &Mutex<T>) -> MutexGuard<'_, T> {
     list.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -10,8 +10,7 @@ pub enum RegisterInput {
     Read,
     /// Replace the value.
     Write(i64),
-    /// Replace the value with the second number, if the value equals the first
-    /// number.
+    /// Compare-and-set: the expected value, then the new one.
     Cas(i64, i64),
 }
 
@@ -24,16 +23,14 @@ pub enum RegisterOutput {
     Written,
     /// Whether a compare-and-set replaced the value.
     Swapped(bool),
-    /// The operation timed out. It may take effect at any time after its call,
-    /// or never.
+    /// The operation timed out. It may take effect at any time after its call, or never.
     Unknown,
 }
 
 /// The model of the register.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct RegisterModel {
-    /// The initial value, or `None` if a read before the first write finds no
-    /// value.
+    /// The initial value, or `None` if the register starts empty.
     pub initial: Option<i64>,
 }
 

@@ -1,4 +1,4 @@
-//! The report of a check: verdicts and costs.
+//! Defines the result of a linearizability check: verdicts and search statistics.
 
 /// The verdict of a check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +28,7 @@ pub struct Counts {
 pub struct Report {
     /// The verdict on the whole history.
     pub verdict: Verdict,
-    /// The steps and insertions of all partitions together, and the greatest
-    /// depth of a partition.
+    /// The total steps and insertions, and the maximum depth, over all partitions.
     pub counts: Counts,
     /// The partitions in the model's order.
     pub partitions: Vec<PartitionReport>,
@@ -40,8 +39,7 @@ pub struct Report {
 pub struct PartitionReport {
     /// The operations of the partition, as positions in the history.
     pub operations: Vec<usize>,
-    /// The verdict on this partition. The verdict is also `Unknown` if the
-    /// check ended early, because another partition was refuted first.
+    /// The verdict. It is also `Unknown` if a different partition was refuted first.
     pub verdict: Verdict,
     /// The cost of the partition's search.
     pub counts: Counts,

@@ -1,4 +1,4 @@
-//! Strings that grow by appending and share storage.
+//! An immutable string type with cheap appends, stored as a linked list of shared chunks.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -8,38 +8,33 @@ use std::sync::atomic::{AtomicU64, Ordering};
 /// An immutable string. [`append`](Text::append) creates a longer string, which
 /// shares the storage of this one.
 ///
-/// Cloning copies only a pointer. The cost of [`append`](Text::append) depends
-/// on the length of the appended piece, but not on the length of the text.
-/// Equality is exact, and cheap on average: if a comparison finds two texts
-/// equal, it records this result. A later comparison of longer versions of both
-/// texts does not compare this part again.
+/// Cloning copies a pointer, and [`append`](Text::append) costs only the appended length. Equality
+/// is exact, and cheap on average: successful comparisons are cached, so later comparisons skip
+/// prefixes that are known to be equal.
 #[derive(Clone, Default)]
 pub struct Text(Option<Arc<TextNode>>);
 
-/// A text that is not empty. It consists of `before`, followed by `piece`.
+/// A non-empty string: `prefix` followed by `chunk`.
 struct TextNode {
-    before: Text,
+    prefix: Text,
     /// Never empty.
-    piece: Arc<str>,
+    chunk: Arc<str>,
     /// The length of the whole text, in bytes.
     len: usize,
-    /// The hash of the whole text's bytes, independent of the pieces.
+    /// The hash of the whole string, independent of chunk boundaries.
     hash: u64,
-    /// Texts of the same class are known to be equal. Each new text has a new
-    /// class. If a comparison finds two texts equal, it gives them the same
-    /// class.
-    class: AtomicU64,
+    /// Strings in the same class are known to be equal. Each starts in its own class, and a
+    /// successful comparison puts both in the same one.
+    eq_class: AtomicU64,
 }
 
-/// The class of the next text.
-static NEXT_CLASS: AtomicU64 = AtomicU64::new(0);
+static NEXT_EQ_CLASS: AtomicU64 = AtomicU64::new(0);
 
 impl Text {
     /// The empty text.
     pub const EMPTY: Text = Text(None);
 
-    /// The approximate number of bytes of a text that shares everything except
-    /// its last piece with other texts.
+    /// The approximate size in bytes of a text that shares all but its last chunk.
     pub const OWN_BYTES: usize = size_of::<TextNode>() + 2 * size_of::<usize>();
 
     /// Returns the length in bytes.
@@ -56,40 +51,39 @@ impl Text {
     pub fn append(&self, more: &Text) -> Text {
         match &more.0 {
             None => self.clone(),
-            Some(node) if node.before.is_empty() => self.push(Arc::clone(&node.piece)),
+            Some(node) if node.prefix.is_empty() => self.push(Arc::clone(&node.chunk)),
             Some(_) => self.push(more.to_string().into()),
         }
     }
 
-    fn push(&self, piece: Arc<str>) -> Text {
-        if piece.is_empty() {
+    fn push(&self, chunk: Arc<str>) -> Text {
+        if chunk.is_empty() {
             return self.clone();
         }
         Text(Some(Arc::new(TextNode {
-            before: self.clone(),
-            len: self.len() + piece.len(),
-            hash: extend_hash(self.hash_value(), &piece),
-            class: AtomicU64::new(NEXT_CLASS.fetch_add(1, Ordering::Relaxed)),
-            piece,
+            prefix: self.clone(),
+            len: self.len() + chunk.len(),
+            hash: extend_hash(self.hash_value(), &chunk),
+            eq_class: AtomicU64::new(NEXT_EQ_CLASS.fetch_add(1, Ordering::Relaxed)),
+            chunk,
         })))
     }
 
-    /// Returns the suffix that follows `before`, if it is empty or exactly the last piece.
-    pub(crate) fn appended_to(&self, before: &Text) -> Option<&str> {
-        let grown = self.0.as_ref().filter(|node| node.before == *before);
-        grown.map(|node| &*node.piece).or((self == before).then_some(""))
+    /// Returns the suffix that follows `before`, if it is empty or exactly the last chunk.
+    pub(crate) fn suffix_after(&self, before: &Text) -> Option<&str> {
+        let grown = self.0.as_ref().filter(|node| node.prefix == *before);
+        grown.map(|node| &*node.chunk).or((self == before).then_some(""))
     }
 
-    /// Returns the hash of the bytes, independent of the pieces.
+    /// Returns the hash of the bytes, independent of the chunks.
     #[inline]
     pub(crate) fn hash_value(&self) -> u64 {
         self.0.as_ref().map_or(EMPTY_HASH, |node| node.hash)
     }
 
-    /// Returns the [hashes](Self::hash_value) of all prefixes, including the
-    /// empty text and this text.
+    /// Returns the [hashes](Self::hash_value) of all prefixes, from empty to complete.
     pub(crate) fn prefix_hashes(&self) -> impl Iterator<Item = u64> {
-        let bytes = self.pieces().into_iter().flat_map(str::bytes);
+        let bytes = self.chunks().into_iter().flat_map(str::bytes);
         let longer = bytes.scan(EMPTY_HASH, |hash, byte| {
             *hash = hash_byte(*hash, byte);
             Some(*hash)
@@ -97,25 +91,23 @@ impl Text {
         std::iter::once(EMPTY_HASH).chain(longer)
     }
 
-    /// Returns the pieces in their order.
-    fn pieces(&self) -> Vec<&str> {
-        let mut pieces = Vec::new();
+    fn chunks(&self) -> Vec<&str> {
+        let mut chunks = Vec::new();
         let mut text = self;
         while let Some(node) = &text.0 {
-            pieces.push(&*node.piece);
-            text = &node.before;
+            chunks.push(&*node.chunk);
+            text = &node.prefix;
         }
-        pieces.reverse();
-        pieces
+        chunks.reverse();
+        chunks
     }
 }
 
-// The hash is FNV-1a, because the hash of a longer text can then be computed
-// from the hash of its start.
+// FNV-1a is incremental, so an append only hashes the new bytes.
 const EMPTY_HASH: u64 = 0xcbf2_9ce4_8422_2325;
 
-fn extend_hash(hash: u64, piece: &str) -> u64 {
-    piece.bytes().fold(hash, hash_byte)
+fn extend_hash(hash: u64, chunk: &str) -> u64 {
+    chunk.bytes().fold(hash, hash_byte)
 }
 
 fn hash_byte(hash: u64, byte: u8) -> u64 {
@@ -124,24 +116,22 @@ fn hash_byte(hash: u64, byte: u8) -> u64 {
 
 impl TextNode {
     #[inline]
-    fn class(&self) -> u64 {
-        // Texts never change, so an old class is still correct. A thread that reads an old class
-        // only repeats a comparison. So relaxed ordering is enough.
-        self.class.load(Ordering::Relaxed)
+    fn eq_class(&self) -> u64 {
+        // Relaxed suffices: texts are immutable, so a stale class only repeats a comparison.
+        self.eq_class.load(Ordering::Relaxed)
     }
 
-    /// Compares two texts of the same length, piece by piece from the end,
-    /// until the rest is known to be equal.
+    /// Compares equally long texts backwards, until the remaining prefixes are known to be equal.
     fn bytes_eq(&self, other: &TextNode) -> bool {
         let (mut left, mut right) = (ReverseReader::new(self), ReverseReader::new(other));
         loop {
-            let len = left.rest.len().min(right.rest.len());
+            let len = left.unread.len().min(right.unread.len());
             if left.take(len) != right.take(len) {
                 return false;
             }
-            match (left.at_boundary(), right.at_boundary()) {
+            match (left.prefix_at_boundary(), right.prefix_at_boundary()) {
                 (Some(None), Some(None)) => return true,
-                (Some(Some(a)), Some(Some(b))) if a.class() == b.class() => return true,
+                (Some(Some(a)), Some(Some(b))) if a.eq_class() == b.eq_class() => return true,
                 _ => {}
             }
             left.refill();
@@ -150,34 +140,31 @@ impl TextNode {
     }
 }
 
-/// A reader that reads a text backwards from its end.
 struct ReverseReader<'a> {
     node: &'a TextNode,
-    /// The part of the node's piece that is not read yet.
-    rest: &'a [u8],
+    unread: &'a [u8],
 }
 
 impl<'a> ReverseReader<'a> {
     fn new(node: &'a TextNode) -> ReverseReader<'a> {
-        ReverseReader { node, rest: node.piece.as_bytes() }
+        ReverseReader { node, unread: node.chunk.as_bytes() }
     }
 
-    /// Reads the last `len` unread bytes. `len` must be at most the length of
-    /// `rest`.
+    /// Consumes the last `len` bytes of `unread`, which must have that many.
     fn take(&mut self, len: usize) -> &'a [u8] {
-        let (rest, taken) = self.rest.split_at(self.rest.len() - len);
-        self.rest = rest;
+        let (unread, taken) = self.unread.split_at(self.unread.len() - len);
+        self.unread = unread;
         taken
     }
 
-    /// Returns the text before the piece, if the whole piece has been read.
-    fn at_boundary(&self) -> Option<Option<&'a TextNode>> {
-        self.rest.is_empty().then_some(self.node.before.0.as_deref())
+    /// Returns the text before the chunk, if the whole chunk has been read.
+    fn prefix_at_boundary(&self) -> Option<Option<&'a TextNode>> {
+        self.unread.is_empty().then_some(self.node.prefix.0.as_deref())
     }
 
-    /// Moves to the previous piece, if the whole piece has been read.
+    /// Moves to the previous chunk, if the whole chunk has been read.
     fn refill(&mut self) {
-        if let Some(Some(before)) = self.at_boundary() {
+        if let Some(Some(before)) = self.prefix_at_boundary() {
             *self = ReverseReader::new(before);
         }
     }
@@ -189,12 +176,12 @@ impl PartialEq for Text {
         let (Some(a), Some(b)) = (&self.0, &other.0) else {
             return self.is_empty() && other.is_empty();
         };
-        if a.class() == b.class() {
+        if a.eq_class() == b.eq_class() {
             return true;
         }
         let equal = a.hash == b.hash && a.len == b.len && a.bytes_eq(b);
         if equal {
-            b.class.store(a.class(), Ordering::Relaxed);
+            b.eq_class.store(a.eq_class(), Ordering::Relaxed);
         }
         equal
     }
@@ -223,7 +210,7 @@ impl From<String> for Text {
 
 impl fmt::Display for Text {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.pieces().into_iter().try_for_each(|piece| f.write_str(piece))
+        self.chunks().into_iter().try_for_each(|chunk| f.write_str(chunk))
     }
 }
 
@@ -234,12 +221,11 @@ impl fmt::Debug for Text {
 }
 
 impl Drop for TextNode {
-    /// Drops the earlier pieces in a loop, because a recursion could overflow
-    /// the stack.
+    /// Drops the earlier chunks iteratively, because recursion could overflow the stack.
     fn drop(&mut self) {
-        let mut before = self.before.0.take();
+        let mut before = self.prefix.0.take();
         while let Some(mut node) = before.and_then(Arc::into_inner) {
-            before = node.before.0.take();
+            before = node.prefix.0.take();
         }
     }
 }

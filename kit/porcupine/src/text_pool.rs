@@ -1,4 +1,4 @@
-//! A pool that converts strings to texts that share storage.
+//! Interns the values read from a key/value service, so that common prefixes share storage.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +6,9 @@ use crate::Text;
 
 /// Converts strings read from a service into [`Text`]s.
 ///
-/// Most values of a key are equal to the value that was read before, or start
-/// with it. But a reply that arrives late holds an older value, and this value
-/// is a prefix of a newer value. So the pool keeps one long value for each key.
-/// If a new value is a prefix of the long value, both share the storage of that
-/// prefix. Otherwise the new value replaces the long value, and both share the
-/// storage of their common start.
+/// A key's value usually equals or extends the previous read, and a late reply holds a prefix of
+/// it. So the pool keeps one long value per key, whose prefixes share its storage. Any other value
+/// replaces it, and shares their common prefix.
 #[derive(Debug, Default)]
 pub struct TextPool {
     by_key: BTreeMap<String, SharedValue>,
@@ -23,8 +20,7 @@ impl TextPool {
         TextPool::default()
     }
 
-    /// Returns the value as a text that shares storage with earlier values of
-    /// `key`.
+    /// Returns a text that shares storage with earlier values of `key`.
     pub fn share(&mut self, key: &str, value: &str) -> Text {
         if let Some(shared) = self.by_key.get_mut(key) {
             return shared.share(value);
@@ -49,10 +45,9 @@ impl SharedValue {
         self.prefix(value.len())
     }
 
-    /// Replaces the long value by `value`. Keeps the texts that are also prefixes of
-    /// `value`.
+    /// Replaces the long value, keeping the prefixes that it has in common with `value`.
     fn replace_with(&mut self, value: &str) {
-        let common = common_prefix(&self.value, value);
+        let common = common_prefix_len(&self.value, value);
         // If `value` extends the long value, all prefixes stay valid.
         if common < self.value.len() {
             self.prefixes.split_off(&(common + 1));
@@ -75,8 +70,7 @@ impl SharedValue {
     }
 }
 
-/// Returns the length of the longest common prefix of two strings, in bytes.
-fn common_prefix(a: &str, b: &str) -> usize {
+fn common_prefix_len(a: &str, b: &str) -> usize {
     if b.starts_with(a) {
         return a.len();
     }

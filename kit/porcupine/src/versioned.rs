@@ -61,8 +61,7 @@ pub struct VersionedModel;
 /// exist, and the number of puts otherwise.
 pub type VersionedState = (Text, u64);
 
-/// Returns whether an operation can have this output, if the key has this value and
-/// this version.
+/// Returns whether an operation can have this output, given the key's value and version.
 fn is_legal(value: &Text, current: u64, input: &VersionedInput, output: &VersionedOutput) -> bool {
     match (input, output) {
         (VersionedInput::Get { .. }, VersionedOutput::Value(read, version)) => {

@@ -1,5 +1,4 @@
-//! A model of the key/value service that knows in advance which values the
-//! history reads.
+//! A key/value model that prunes the search by knowing which values a history reads.
 
 use foldhash::fast::FixedState;
 use hashbrown::HashSet;
@@ -7,35 +6,27 @@ use hashbrown::HashSet;
 use super::{KvInput, KvModel, KvOutput, apply, describe};
 use crate::{Limits, Model, Operation, Text, Verdict, check_operations};
 
-/// A faster [`KvModel`] for one history. It knows in advance which values the
-/// history reads.
+/// A faster [`KvModel`] for one history, which knows in advance which values are read.
 ///
-/// Overlapping appends can take effect in any order, and every order leads to a
-/// different value. Ten appends lead to 3,628,800 values. But at most one of
-/// these values is a prefix of the value that is read next. Suppose that the
-/// key has a value that is not a prefix of any output in the history. Appends
-/// only make the value longer, so it never becomes such a prefix. So no read
-/// can succeed before the next put. This is true for all such values, so this
-/// model treats them as one state: *unread*. If appends overlap, the search
-/// then visits one configuration for each subset of the appends, instead of one
-/// for each order.
+/// Ten overlapping appends can produce 3,628,800 values, but at most one is a prefix of the next
+/// read. If a value is not a prefix of any output, further appends cannot make it one, so no read
+/// can succeed before the next put. This model merges all such values into one *unread* state. The
+/// search then visits each subset of the appends instead of each permutation.
 ///
 /// The verdicts are the same as with [`KvModel`]. The search never takes more
 /// steps, and usually takes fewer. But the page shows less, because it does not
 /// show values that were never read.
 #[derive(Clone, Debug)]
 pub struct ReadAwareKvModel {
-    /// The hashes of all prefixes of all outputs. Two different texts may have
-    /// the same hash. If a value has the hash of a prefix by chance, the search
-    /// only takes a few more steps. If an output has the hash of another
-    /// output's prefix by chance, the verdict can be wrong. This is very
-    /// unlikely, because hashes have 64 bits.
-    prefixes: HashSet<u64, FixedState>,
+    /// The hashes of all prefixes of all outputs. A value that collides with a prefix only costs a
+    /// few steps. An output that collides with a different output's prefix can make the verdict
+    /// wrong, which is very unlikely with 64 bits.
+    read_prefix_hashes: HashSet<u64, FixedState>,
 }
 
 impl ReadAwareKvModel {
-    /// Checks a history with its model. This function is not generic, so the search is compiled
-    /// with this crate's optimisation, also for a caller that has none.
+    /// Checks a history with its model. This function is not generic, so the search uses this
+    /// crate's optimisation level even if the caller is unoptimised.
     pub fn check(history: &[Operation<KvInput, KvOutput>], limits: Limits) -> Verdict {
         check_operations(&Self::of(history), history, limits).verdict
     }
@@ -50,22 +41,20 @@ impl ReadAwareKvModel {
                 KvOutput::Nothing => None,
             })
             .collect();
-        // Start with the longest output, because most others are prefixes of
-        // it.
+        // Start with the longest output, because most others are its prefixes.
         outputs.sort_by_key(|output| std::cmp::Reverse(output.len()));
-        let mut prefixes = HashSet::with_hasher(FixedState::default());
+        let mut read_prefix_hashes = HashSet::with_hasher(FixedState::default());
         for output in outputs {
-            if !prefixes.contains(&output.hash_value()) {
-                prefixes.extend(output.prefix_hashes());
+            if !read_prefix_hashes.contains(&output.hash_value()) {
+                read_prefix_hashes.extend(output.prefix_hashes());
             }
         }
-        ReadAwareKvModel { prefixes }
+        ReadAwareKvModel { read_prefix_hashes }
     }
 
-    /// Returns the state that represents this value: the value itself, or `None` if
-    /// it is unread.
-    fn state(&self, value: Text) -> Option<Text> {
-        self.prefixes.contains(&value.hash_value()).then_some(value)
+    /// Returns the value itself, or `None` if it is unread.
+    fn state_for(&self, value: Text) -> Option<Text> {
+        self.read_prefix_hashes.contains(&value.hash_value()).then_some(value)
     }
 }
 
@@ -76,7 +65,7 @@ impl Model for ReadAwareKvModel {
     type State = Option<Text>;
 
     fn init(&self) -> Option<Text> {
-        self.state(Text::EMPTY)
+        self.state_for(Text::EMPTY)
     }
 
     fn step(
@@ -89,8 +78,8 @@ impl Model for ReadAwareKvModel {
             (None, KvInput::Get { .. } | KvInput::Append { .. }) => {
                 (*output == KvOutput::Nothing).then_some(None)
             }
-            (None, KvInput::Put { value, .. }) => Some(self.state(value.clone())),
-            (Some(value), _) => apply(value, input, output).map(|value| self.state(value)),
+            (None, KvInput::Put { value, .. }) => Some(self.state_for(value.clone())),
+            (Some(value), _) => apply(value, input, output).map(|value| self.state_for(value)),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Parses the events of a history file from EDN or JSON maps, or from Jepsen log lines.
 
 use super::LogError;
-use super::edn::{self, Entries};
+use super::edn::{self, MapEntries};
 use super::value::Value;
 
 const JEPSEN_2014_PREFIX: &str = "INFO  jepsen.util - ";
@@ -61,7 +61,7 @@ const META_FIELDS: [&str; 15] = [
     "comment",
 ];
 
-/// The call or the end of an operation. A missing field is nil.
+/// An operation's invocation or completion. A missing field is nil.
 #[derive(Debug)]
 pub(super) struct Event<'a> {
     pub(super) line: usize,
@@ -69,18 +69,18 @@ pub(super) struct Event<'a> {
     pub(super) kind: EventType,
     pub(super) function: Function,
     /// The function's name in the file.
-    pub(super) name: &'static str,
+    pub(super) op_name: &'static str,
     pub(super) key: Value<'a>,
     pub(super) value: Value<'a>,
     /// Whether the value is nil only because the field is missing.
     pub(super) lacks_value: bool,
     /// The value before an append.
-    pub(super) old: Value<'a>,
+    pub(super) old_value: Value<'a>,
     pub(super) time: Value<'a>,
     /// The event's position in the history, as numbered by Jepsen.
     pub(super) index: Option<i64>,
     /// The names of the fields that may change the meaning of the event.
-    pub(super) unknown: Vec<String>,
+    pub(super) unknown_fields: Vec<String>,
 }
 
 /// Returns the events of the clients, and the number of other events and lines.
@@ -173,13 +173,15 @@ impl<'a> Event<'a> {
         line: usize,
         [process, kind_name, f]: [Value<'a>; 3],
     ) -> Result<Option<Event<'a>>, String> {
-        let known = FUNCTIONS.into_iter().find(|(name, _)| f.name() == Some(name));
-        let kind = kind_name.name().and_then(parse_kind);
+        let known = FUNCTIONS.into_iter().find(|(name, _)| f.as_name() == Some(name));
+        let kind = kind_name.as_name().and_then(parse_kind);
         let (is_note, is_unknown) = (kind == Some(EventType::Info), known.is_none());
         let is_fault = match &process {
             Value::Nil => return Err("the event has no :process".to_owned()),
             Value::Integer(0..) => false,
-            name if name.name().is_some_and(|it| it.contains("nemesis")) => is_note || is_unknown,
+            name if name.as_name().is_some_and(|it| it.contains("nemesis")) => {
+                is_note || is_unknown
+            }
             _ => is_note && is_unknown,
         };
         if is_fault {
@@ -194,31 +196,34 @@ impl<'a> Event<'a> {
         let (name, function) = known.ok_or_else(|| {
             unknown("f", "operation", &f, ":read, :write, :cas, :get, :put or :append")
         })?;
-        let [key, value, old, time] = [const { Value::Nil }; 4];
+        let [key, value, old_value, time] = [const { Value::Nil }; 4];
         Ok(Some(Event {
             line,
             process,
             kind,
             function,
-            name,
+            op_name: name,
             key,
             value,
             lacks_value: false,
-            old,
+            old_value,
             time,
             index: None,
-            unknown: Vec::new(),
+            unknown_fields: Vec::new(),
         }))
     }
 
-    fn from_map(line: usize, entries: Entries<'a>) -> Result<Option<Event<'a>>, String> {
+    fn from_map(line: usize, entries: MapEntries<'a>) -> Result<Option<Event<'a>>, String> {
         const FIELDS: [&str; 8] = ["value", "process", "type", "f", "key", "old", "time", "index"];
         let mut fields = [const { None }; FIELDS.len()];
-        let mut unknown = Vec::new();
+        let mut unknown_fields = Vec::new();
         for (name, value) in entries {
-            let Some(at) = FIELDS.iter().position(|&field| name.name() == Some(field)) else {
-                if value != Value::Nil && !name.name().is_some_and(|it| META_FIELDS.contains(&it)) {
-                    unknown.push(name.name().map_or_else(|| name.to_string(), str::to_owned));
+            let Some(at) = FIELDS.iter().position(|&field| name.as_name() == Some(field)) else {
+                if value != Value::Nil
+                    && !name.as_name().is_some_and(|it| META_FIELDS.contains(&it))
+                {
+                    unknown_fields
+                        .push(name.as_name().map_or_else(|| name.to_string(), str::to_owned));
                 }
                 continue;
             };
@@ -227,18 +232,20 @@ impl<'a> Event<'a> {
             }
         }
         let lacks_value = fields[0].is_none();
-        let [value, process, kind, f, key, old, time, index] =
+        let [value, process, kind, f, key, old_value, time, index] =
             fields.map(|it| it.unwrap_or(Value::Nil));
         let Some(event) = Event::new(line, [process, kind, f])? else { return Ok(None) };
-        if old != Value::Nil && (event.kind, event.function) != (EventType::Ok, Function::Append) {
-            unknown.push("old".to_owned());
+        if old_value != Value::Nil
+            && (event.kind, event.function) != (EventType::Ok, Function::Append)
+        {
+            unknown_fields.push("old".to_owned());
         }
         // After a failure, the other fields describe its cause.
         if !event.has_value() {
-            unknown.clear();
+            unknown_fields.clear();
         }
-        let index = index.integer();
-        Ok(Some(Event { key, value, lacks_value, old, time, index, unknown, ..event }))
+        let index = index.as_integer();
+        Ok(Some(Event { key, value, lacks_value, old_value, time, index, unknown_fields, ..event }))
     }
 
     /// Reads the columns from `start` on: process, type, function, value, and perhaps an error.

@@ -22,9 +22,9 @@ use crate::Operation;
 pub struct History<'a> {
     events: Vec<Event<'a>>,
     skipped: usize,
-    keys: KeyMode,
-    /// The numbers of the processes that have names.
-    names: BTreeMap<Value<'a>, usize>,
+    key_mode: KeyMode,
+    /// The client numbers assigned to named processes.
+    client_ids: BTreeMap<Value<'a>, usize>,
 }
 
 /// Where the events store their keys.
@@ -59,12 +59,12 @@ impl<'a> History<'a> {
     pub fn parse(text: &'a str) -> Result<History<'a>, LogError> {
         let (events, skipped) = event::parse_all(text)?;
         let highest = events.iter().filter_map(|event| process_number(&event.process)).max();
-        let mut names = BTreeMap::new();
+        let mut client_ids = BTreeMap::new();
         for event in events.iter().filter(|event| process_number(&event.process).is_none()) {
-            let next = highest.map_or(0, |highest| highest + 1) + names.len();
-            names.entry(event.process.clone()).or_insert(next);
+            let next = highest.map_or(0, |highest| highest + 1) + client_ids.len();
+            client_ids.entry(event.process.clone()).or_insert(next);
         }
-        Ok(History { keys: KeyMode::detect(&events), events, skipped, names })
+        Ok(History { key_mode: KeyMode::detect(&events), events, skipped, client_ids })
     }
 
     /// Returns whether the file has no event of a client.
@@ -72,7 +72,7 @@ impl<'a> History<'a> {
         self.events.is_empty()
     }
 
-    /// Returns the number of the nemesis' events, and of a log's lines without an event.
+    /// Returns the number of nemesis events and non-event lines that were skipped.
     pub fn skipped(&self) -> usize {
         self.skipped
     }
@@ -84,16 +84,16 @@ impl<'a> History<'a> {
 
     /// Returns the processes that have names, each with its number as a client.
     pub fn named_clients(&self) -> impl Iterator<Item = (usize, String)> {
-        self.names.iter().map(|(name, &number)| (number, name.to_string()))
+        self.client_ids.iter().map(|(name, &number)| (number, name.to_string()))
     }
 
-    /// Returns whether the history is one of a key/value service, and not of registers: it
-    /// appends, or it only gets and puts strings.
+    /// Returns whether this is a key/value history rather than a register history: it has appends,
+    /// or only gets and puts of strings.
     pub fn is_kv(&self) -> bool {
         let is_kv_event = |event: &Event| {
-            let value = self.keys.split(event).1;
+            let value = self.key_mode.key_and_value(event).1;
             let has_text = matches!(value, Value::Nil | Value::Text(_));
-            matches!(event.name, "get" | "put") && (has_text || !event.has_value())
+            matches!(event.op_name, "get" | "put") && (has_text || !event.has_value())
         };
         self.events.iter().any(|event| event.function == Function::Append)
             || self.events.iter().all(is_kv_event)
@@ -102,8 +102,8 @@ impl<'a> History<'a> {
     /// Returns whether the values count as pairs `[key value]` of several keys, although they
     /// could also be the values of one register.
     pub fn has_guessed_keys(&self) -> bool {
-        let mut keys = self.events.iter().filter_map(|event| self.keys.split(event).0);
-        self.keys == KeyMode::LikelyPairs
+        let mut keys = self.events.iter().filter_map(|event| self.key_mode.key_and_value(event).0);
+        self.key_mode == KeyMode::LikelyPairs
             && keys.next().is_some_and(|one| keys.any(|key| key != one))
     }
 
@@ -111,7 +111,7 @@ impl<'a> History<'a> {
     #[must_use]
     pub fn without_keys(self) -> Self {
         History {
-            keys: if self.keys == KeyMode::Field { KeyMode::Field } else { KeyMode::None },
+            key_mode: if self.key_mode == KeyMode::Field { KeyMode::Field } else { KeyMode::None },
             ..self
         }
     }
@@ -119,7 +119,7 @@ impl<'a> History<'a> {
     /// Returns the names of the unknown fields in calls and returns. Such a field may hold a key,
     /// a result or a time, so the history gives no operations while it has one.
     pub fn unknown_fields(&self) -> BTreeSet<&str> {
-        self.events.iter().flat_map(|event| &event.unknown).map(String::as_str).collect()
+        self.events.iter().flat_map(|event| &event.unknown_fields).map(String::as_str).collect()
     }
 
     /// Declares that an unknown field does not matter. The name has no colon. Without `time`, the
@@ -127,11 +127,11 @@ impl<'a> History<'a> {
     #[must_use]
     pub fn without_field(mut self, name: &str) -> Self {
         for event in &mut self.events {
-            event.unknown.retain(|field| field != name);
+            event.unknown_fields.retain(|field| field != name);
             match name {
                 "time" => event.time = Value::Nil,
                 "index" => event.index = None,
-                "old" => event.old = Value::Nil,
+                "old" => event.old_value = Value::Nil,
                 _ => {}
             }
         }
@@ -149,7 +149,7 @@ impl<'a> History<'a> {
         let mut pairing = Pairing::default();
         for (event, time) in self.events.iter().zip(timestamps::assign(&self.events)?) {
             let client =
-                process_number(&event.process).unwrap_or_else(|| self.names[&event.process]);
+                process_number(&event.process).unwrap_or_else(|| self.client_ids[&event.process]);
             let paired = match event.kind {
                 EventType::Invoke => pairing.invoke(client, event, time),
                 _ => pairing.complete(client, time, |call| outcome(client, call, event)),
@@ -166,10 +166,9 @@ impl<'a> History<'a> {
         };
         let paired = pairing.finish(None);
         let operations = paired.into_iter().map(operation).collect::<Result<_, _>>()?;
-        match self.events.iter().find(|event| !event.unknown.is_empty()) {
-            Some(event) => {
-                Err(event.error(format!("the field :{} may change the verdict", event.unknown[0])))
-            }
+        match self.events.iter().find(|event| !event.unknown_fields.is_empty()) {
+            Some(event) => Err(event
+                .error(format!("the field :{} may change the verdict", event.unknown_fields[0]))),
             None => Ok(operations),
         }
     }
@@ -180,8 +179,8 @@ impl<'a> History<'a> {
         event: &'h Event<'a>,
         end: Option<&'h Event<'a>>,
     ) -> Result<(Call<'h, 'a>, Completion<'h, 'a>), LogError> {
-        let (mut key, mut value) = self.keys.split(event);
-        let (process, name) = (&event.process, event.name);
+        let (mut key, mut value) = self.key_mode.key_and_value(event);
+        let (process, name) = (&event.process, event.op_name);
         let is_read = event.function == Function::Read;
         let without_value = match end {
             _ if is_read => end.filter(|end| end.lacks_value),
@@ -193,7 +192,7 @@ impl<'a> History<'a> {
         }
         let mut returned = None;
         if let Some(end) = end {
-            let (end_key, end_value) = self.keys.split(end);
+            let (end_key, end_value) = self.key_mode.key_and_value(end);
             if let Some((key, other)) = key.zip(end_key).filter(|(key, other)| key != other) {
                 return Err(end.error(format!(
                     "the line returns from :{name} of {other}, but process {process} invoked \
@@ -211,7 +210,7 @@ impl<'a> History<'a> {
             returned = Some((end, end_value));
         }
         // A read without an outcome says nothing about any key.
-        if key.is_none() && self.keys != KeyMode::None && !(is_read && end.is_none()) {
+        if key.is_none() && self.key_mode != KeyMode::None && !(is_read && end.is_none()) {
             return Err(event.error(format!("this :{name} has no key, but other operations have")));
         }
         Ok((Call { event, key, value }, returned))
@@ -220,7 +219,7 @@ impl<'a> History<'a> {
 
 /// Returns the number of a process that has no name.
 fn process_number(process: &Value) -> Option<usize> {
-    u32::try_from(process.integer()?).ok().map(|number| number as usize)
+    u32::try_from(process.as_integer()?).ok().map(|number| number as usize)
 }
 
 fn outcome<'h, 'a>(
@@ -229,7 +228,7 @@ fn outcome<'h, 'a>(
     end: &'h Event<'a>,
 ) -> Result<Outcome<Option<&'h Event<'a>>>, String> {
     if call.function != end.function {
-        let (invoked, name) = (call.name, end.name);
+        let (invoked, name) = (call.op_name, end.op_name);
         return Err(format!(
             "the line returns from :{name}, but process {client} invoked :{invoked}"
         ));
@@ -249,13 +248,13 @@ impl KeyMode {
         }
         let invokes_read =
             |event: &Event| (event.kind, event.function) == (EventType::Invoke, Function::Read);
-        let reads_key = |event: &Event| matches!(event.value.pair(), Some((_, Value::Nil)));
+        let reads_key = |event: &Event| matches!(event.value.as_pair(), Some((_, Value::Nil)));
         if events.iter().any(|event| invokes_read(event) && reads_key(event)) {
             return KeyMode::Pairs;
         }
         let has_key = |event: &Event| {
             let is_plain = |key: &Value| !matches!(key, Value::Nil | Value::List(_));
-            KeyMode::Pairs.split(event).0.is_some_and(is_plain)
+            KeyMode::Pairs.key_and_value(event).0.is_some_and(is_plain)
         };
         // These events have a value in every history: a read's return, and other calls.
         let mut with_values = events.iter().filter(|event| match event.function {
@@ -271,13 +270,13 @@ impl KeyMode {
     }
 
     /// Returns the key and the value of an event.
-    fn split<'h, 'a>(self, event: &'h Event<'a>) -> (Option<&'h Value<'a>>, &'h Value<'a>) {
-        match (self, event.value.pair()) {
+    fn key_and_value<'h, 'a>(self, event: &'h Event<'a>) -> (Option<&'h Value<'a>>, &'h Value<'a>) {
+        match (self, event.value.as_pair()) {
             (KeyMode::Field, _) => {
                 (Some(&event.key).filter(|key| **key != Value::Nil), &event.value)
             }
             (KeyMode::Pairs | KeyMode::LikelyPairs, Some((key, value)))
-                if event.function != Function::Cas || value.pair().is_some() =>
+                if event.function != Function::Cas || value.as_pair().is_some() =>
             {
                 (Some(key), value)
             }

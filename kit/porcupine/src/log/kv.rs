@@ -55,7 +55,9 @@ impl History<'_> {
             let found = match (&input, end) {
                 (KvInput::Get { .. }, Some((_, Value::Nil))) => "",
                 (KvInput::Get { .. }, Some((end, value))) => expect_string(end, value)?,
-                (_, Some((end, _))) if end.old != Value::Nil => expect_string(end, &end.old)?,
+                (_, Some((end, _))) if end.old_value != Value::Nil => {
+                    expect_string(end, &end.old_value)?
+                }
                 _ => return Ok((input, KvOutput::Nothing)),
             };
             let output = KvOutput::Value(pool.share(input.key(), found));
@@ -67,10 +69,8 @@ impl History<'_> {
 fn expect_string<'v>(event: &Event, value: &'v Value) -> Result<&'v str, LogError> {
     match value {
         Value::Text(text) => Ok(text),
-        _ => {
-            Err(event
-                .error(format!("the value of a :{} must be a string, found {value}", event.name)))
-        }
+        _ => Err(event
+            .error(format!("the value of a :{} must be a string, found {value}", event.op_name))),
     }
 }
 
@@ -82,8 +82,7 @@ fn function_name(input: &KvInput) -> &'static str {
     }
 }
 
-/// Writes a history with its times. If [`read`] reads the log again, the
-/// history has the same verdict.
+/// Writes a history with its timestamps. A round trip through [`read`] preserves the verdict.
 ///
 /// # Errors
 /// If writing to `out` fails.
@@ -95,8 +94,7 @@ pub fn write(out: impl Write, history: &[Operation<KvInput, KvOutput>]) -> io::R
         events.push((operation.call, at, false, process));
         events.push((operation.ret, at, true, process));
     }
-    // At equal times, the return of an operation comes before the next call of the
-    // same client.
+    // At equal times, a return sorts before the same client's next call.
     events.sort_unstable();
     let mut out = io::BufWriter::new(out);
     for (time, at, is_return, process) in events {
@@ -107,9 +105,8 @@ pub fn write(out: impl Write, history: &[Operation<KvInput, KvOutput>]) -> io::R
     out.flush()
 }
 
-/// Returns a process for each operation. A process has only one operation at a
-/// time. So the process of an operation is usually its client. If the client
-/// still has another operation in progress, the operation gets a new process.
+/// Assigns each operation its client's process, or a new one if that is still busy, because a
+/// process can only have one operation in progress.
 fn assign_processes(order: &[&Operation<KvInput, KvOutput>]) -> Vec<usize> {
     let mut new = order.iter().map(|operation| operation.client + 1).max().unwrap_or(0);
     let mut free_at = BTreeMap::new();
@@ -145,8 +142,8 @@ fn write_event(
         (KvInput::Get { .. }, KvOutput::Value(value)) if is_return => write!(out, "{value:?}")?,
         (KvInput::Get { .. }, _) => write!(out, "nil")?,
     }
-    if let (true, KvInput::Append { .. }, KvOutput::Value(old)) = (is_return, input, output) {
-        write!(out, ", :old {old:?}")?;
+    if let (true, KvInput::Append { .. }, KvOutput::Value(old_value)) = (is_return, input, output) {
+        write!(out, ", :old {old_value:?}")?;
     }
     Ok(())
 }

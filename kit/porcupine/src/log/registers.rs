@@ -8,7 +8,7 @@ use super::{History, LogError, edn};
 use crate::register::{self, RegisterInput, RegisterModel, RegisterOutput};
 use crate::{Model, Operation, partition_by_key};
 
-/// A call of one register.
+/// An invocation on one register.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RegisterCall {
     /// The name of the register. A history of a single register has no names.
@@ -35,8 +35,8 @@ pub struct RegistersModel {
 const REGISTER: RegisterModel = RegisterModel { initial: Some(0) };
 
 impl History<'_> {
-    /// Returns the history as one of registers, with its model. `initial` is the value before the
-    /// first write, in EDN.
+    /// Interprets the history as register operations, and returns their model too. `initial` is the
+    /// value before the first write, in EDN.
     ///
     /// # Errors
     ///
@@ -59,7 +59,7 @@ impl History<'_> {
         };
         let operations = self.operations(|call, end| {
             let (event, value) = (call.event, call.value);
-            let input = match (event.function, value.pair()) {
+            let input = match (event.function, value.as_pair()) {
                 (Function::Read, _) => RegisterInput::Read,
                 (Function::Write, _) => RegisterInput::Write(number(value)),
                 (Function::Cas, Some((from, to))) => RegisterInput::Cas(number(from), number(to)),

@@ -7,16 +7,17 @@ use super::value::Value;
 /// Returns each event's `:time` if all are integers, and otherwise its line number. Events on the
 /// same line get consecutive numbers.
 pub(super) fn assign(events: &[Event]) -> Result<Vec<i64>, LogError> {
-    if let Some(times) = events.iter().map(|event| event.time.integer()).collect() {
+    if let Some(times) = events.iter().map(|event| event.time.as_integer()).collect() {
         return Ok(times);
     }
     let is_unknown = |event: &&Event| {
-        event.time != Value::Nil && numeric_time(event).is_none() && date(event).is_none()
+        event.time != Value::Nil && numeric_time(event).is_none() && sortable_date(event).is_none()
     };
     if let Some(event) = events.iter().find(is_unknown) {
         return Err(event.error(format!("the :time {} is not a number or a date", event.time)));
     }
-    let backwards = first_decrease(events, numeric_time).or_else(|| first_decrease(events, date));
+    let backwards =
+        first_decrease(events, numeric_time).or_else(|| first_decrease(events, sortable_date));
     if let Some(event) = backwards {
         let what = "the :time goes backwards: sort the events, or give each a whole number";
         return Err(event.error(what.to_owned()));
@@ -33,14 +34,13 @@ pub(super) fn assign(events: &[Event]) -> Result<Vec<i64>, LogError> {
 }
 
 fn numeric_time(event: &Event) -> Option<f64> {
-    let whole = event.time.integer().map(|time| time as f64);
-    whole.or_else(|| event.time.name()?.parse().ok()).filter(|time| time.is_finite())
+    let whole = event.time.as_integer().map(|time| time as f64);
+    whole.or_else(|| event.time.as_name()?.parse().ok()).filter(|time| time.is_finite())
 }
 
-/// Returns a time such as `2024-01-31T23:59:59.5Z`, in a form that sorts as the times of one
-/// zone do.
-fn date<'e>(event: &'e Event) -> Option<&'e str> {
-    let text = event.time.name()?;
+/// Returns a date like `2024-01-31T23:59:59.5Z` in a form that sorts correctly within a time zone.
+fn sortable_date<'e>(event: &'e Event) -> Option<&'e str> {
+    let text = event.time.as_name()?;
     let is_date = matches!(text.as_bytes(), [_, _, _, _, b'-', _, _, b'-', ..]);
     is_date.then(|| text.trim_end_matches('Z'))
 }

@@ -9,7 +9,7 @@ pub(super) enum Value<'a> {
     Nil,
     Integer(i64),
     /// Any other number, a keyword with its colon, a symbol, a character or a boolean.
-    Word(Cow<'a, str>),
+    Atom(Cow<'a, str>),
     Text(Cow<'a, str>),
     /// A vector or a list.
     List(Vec<Value<'a>>),
@@ -27,7 +27,7 @@ impl<'a> Value<'a> {
             return Value::Nil;
         }
         if !word.trim_start_matches(['+', '-']).starts_with(|first: char| first.is_ascii_digit()) {
-            return Value::Word(word.into());
+            return Value::Atom(word.into());
         }
         let number = word.strip_suffix(['N', 'M']).unwrap_or(word);
         let (whole, fraction) = number.split_once('.').unzip();
@@ -35,22 +35,22 @@ impl<'a> Value<'a> {
         let fraction = fraction.filter(is_decimal).map(|digits| digits.trim_end_matches('0'));
         let number = match whole.zip(fraction) {
             Some((whole, "")) if is_json => whole,
-            Some((whole, "")) => return Value::Word(format!("{whole}.0").into()),
+            Some((whole, "")) => return Value::Atom(format!("{whole}.0").into()),
             Some((whole, fraction)) => &number[..whole.len() + 1 + fraction.len()],
             None => number,
         };
-        number.parse().map_or(Value::Word(number.into()), Value::Integer)
+        number.parse().map_or(Value::Atom(number.into()), Value::Integer)
     }
 
     /// Returns a keyword without its colon. JSON has strings instead.
-    pub(super) fn name(&self) -> Option<&str> {
+    pub(super) fn as_name(&self) -> Option<&str> {
         match self {
-            Value::Word(name) | Value::Text(name) => Some(name.strip_prefix(':').unwrap_or(name)),
+            Value::Atom(name) | Value::Text(name) => Some(name.strip_prefix(':').unwrap_or(name)),
             _ => None,
         }
     }
 
-    pub(super) fn integer(&self) -> Option<i64> {
+    pub(super) fn as_integer(&self) -> Option<i64> {
         match self {
             Value::Integer(number) => Some(*number),
             _ => None,
@@ -58,7 +58,7 @@ impl<'a> Value<'a> {
     }
 
     /// Returns the elements of a list of two.
-    pub(super) fn pair(&self) -> Option<(&Value<'a>, &Value<'a>)> {
+    pub(super) fn as_pair(&self) -> Option<(&Value<'a>, &Value<'a>)> {
         match self {
             Value::List(list) if list.len() == 2 => Some((&list[0], &list[1])),
             _ => None,
@@ -72,7 +72,7 @@ impl fmt::Display for Value<'_> {
         let (open, elements, close): (_, Vec<&Value>, _) = match self {
             Value::Nil => return f.write_str("nil"),
             Value::Integer(number) => return write!(f, "{number}"),
-            Value::Word(word) => return f.write_str(word),
+            Value::Atom(word) => return f.write_str(word),
             Value::Text(text) => return write!(f, "{text:?}"),
             Value::List(list) => ("[", list.iter().collect(), "]"),
             Value::Set(set) => ("#{", set.iter().collect(), "}"),

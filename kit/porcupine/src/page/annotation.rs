@@ -1,25 +1,21 @@
 //! Annotations, which show events such as faults on a history's HTML page.
 
-/// An entry of the page that is not an operation, such as a fault, a restart or
-/// a remark.
+/// A non-operation event on the page, such as a fault, a restart or a remark.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Annotation {
     /// The row of the page.
     pub lane: Lane,
     /// The start, in nanoseconds on the history's clock.
     pub start: i64,
-    /// The end. If the end is not after `start`, the annotation marks a point
-    /// in time.
+    /// The end time. If it is not after `start`, the annotation marks an instant.
     pub end: i64,
     /// The text in the box.
     pub description: String,
     /// The text of the tooltip.
     pub details: String,
-    /// The colour of the text in CSS. If empty, the page uses its default
-    /// colour.
+    /// The text's CSS colour, or empty for the default.
     pub text_color: String,
-    /// The colour of the box in CSS. If empty, the page uses its default
-    /// colour.
+    /// The box's CSS colour, or empty for the default.
     pub background_color: String,
 }
 

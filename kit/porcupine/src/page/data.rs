@@ -9,9 +9,8 @@ use super::{Annotation, Lane, Page};
 use crate::explain::{describe_failure, is_in_nanoseconds, truncated_with_len};
 use crate::{Model, PartitionReport, Verdict};
 
-/// The distance between two successive times on the page's clock. It leaves
-/// room for the script, which moves the ends of some boxes to a point between
-/// two times. It is small enough for JavaScript to represent all times exactly.
+/// The gap between successive times on the page's clock. It is large enough for the script to move
+/// box edges between two times, and small enough for JavaScript numbers to stay exact.
 const TICK_SPACING: usize = 100;
 
 /// Once the partial linearizations total this many operations (about 10 MB), the page omits further
@@ -45,8 +44,7 @@ struct Partition {
     initial_state: String,
     /// Longest first.
     partial_linearizations: Vec<Vec<Step>>,
-    /// For each operation in a partial linearization, the index of the longest
-    /// partial linearization that contains it.
+    /// Maps an operation to the longest partial linearization that contains it.
     largest: BTreeMap<usize, usize>,
 }
 
@@ -55,8 +53,7 @@ struct Partition {
 struct OperationData {
     client_id: usize,
     start: usize,
-    /// The time in nanoseconds. This is a string, because JavaScript may not
-    /// represent the number exactly.
+    /// Nanoseconds, as a string because a JavaScript number could lose precision.
     original_start: String,
     end: usize,
     original_end: String,
@@ -93,12 +90,20 @@ struct AnnotationData {
 impl PageData {
     pub(super) fn new<M: Model>(page: &Page<'_, M>) -> PageData {
         let (clock, seconds) = (PageClock::new(page), is_in_nanoseconds(page.history));
-        let mut builder = PageBuilder { page, clock, seconds, steps: 0, dropped: 0, truncated: 0 };
+        let mut builder = PageBuilder {
+            page,
+            clock,
+            show_seconds: seconds,
+            shown_steps: 0,
+            omitted_orders: 0,
+            truncated_texts: 0,
+        };
         let partitions: Vec<_> =
-            page.report.partitions.iter().map(|part| builder.partition(part)).collect();
-        let annotations = page.annotations.iter().map(|note| builder.annotation(note)).collect();
+            page.report.partitions.iter().map(|part| builder.build_partition(part)).collect();
+        let annotations =
+            page.annotations.iter().map(|note| builder.build_annotation(note)).collect();
         let verdict = verdict_name(page.report.verdict);
-        PageData { verdict, seconds, partitions, annotations, left_out: builder.left_out() }
+        PageData { verdict, seconds, partitions, annotations, left_out: builder.omission_notes() }
     }
 }
 
@@ -123,7 +128,7 @@ impl PageClock {
         PageClock(times)
     }
 
-    fn tick(&self, time: i64) -> usize {
+    fn tick_at(&self, time: i64) -> usize {
         TICK_SPACING * self.0.binary_search(&time).expect("the clock has all times of the page")
     }
 }
@@ -131,19 +136,16 @@ impl PageClock {
 struct PageBuilder<'a, M: Model> {
     page: &'a Page<'a, M>,
     clock: PageClock,
-    /// Whether times are nanoseconds.
-    seconds: bool,
-    /// The number of steps of the partial linearizations so far.
-    steps: usize,
-    /// The number of partial linearizations left out.
-    dropped: usize,
-    /// The number of truncated texts.
-    truncated: usize,
+    show_seconds: bool,
+    shown_steps: usize,
+    omitted_orders: usize,
+    truncated_texts: usize,
 }
 
 impl<M: Model> PageBuilder<'_, M> {
-    fn partition(&mut self, part: &PartitionReport) -> Partition {
-        let history = part.operations.iter().map(|&position| self.operation(position)).collect();
+    fn build_partition(&mut self, part: &PartitionReport) -> Partition {
+        let history =
+            part.operations.iter().map(|&position| self.build_operation(position)).collect();
         let numbers: BTreeMap<usize, usize> = part
             .operations
             .iter()
@@ -153,16 +155,16 @@ impl<M: Model> PageBuilder<'_, M> {
         let mut partial_linearizations = Vec::new();
         let mut largest = BTreeMap::new();
         for sequence in &part.partial_linearizations {
-            if self.steps > MAX_SHOWN_STEPS && !partial_linearizations.is_empty() {
-                self.dropped += 1;
+            if self.shown_steps > MAX_SHOWN_STEPS && !partial_linearizations.is_empty() {
+                self.omitted_orders += 1;
                 continue;
             }
-            self.steps += sequence.len();
+            self.shown_steps += sequence.len();
             for position in sequence {
                 // The longest sequences come first, so keep the first index.
                 largest.entry(numbers[position]).or_insert(partial_linearizations.len());
             }
-            partial_linearizations.push(self.replay(sequence, &numbers));
+            partial_linearizations.push(self.replay_steps(sequence, &numbers));
         }
         let initial_state = self.page.model.describe_state(&self.page.model.init());
         let initial_state = self.truncate(&initial_state);
@@ -173,7 +175,8 @@ impl<M: Model> PageBuilder<'_, M> {
             name: first.and_then(|input| model.describe_partition(input)),
             verdict: verdict_name(part.verdict),
             culprit: culprit.map(|position| numbers[&position]),
-            failure: culprit.map(|position| describe_failure(*model, &all[position], self.seconds)),
+            failure: culprit
+                .map(|position| describe_failure(*model, &all[position], self.show_seconds)),
             history,
             initial_state,
             partial_linearizations,
@@ -181,21 +184,21 @@ impl<M: Model> PageBuilder<'_, M> {
         }
     }
 
-    fn operation(&mut self, position: usize) -> OperationData {
+    fn build_operation(&mut self, position: usize) -> OperationData {
         let operation = &self.page.history[position];
         let description = self.page.model.describe_operation(&operation.input, &operation.output);
         OperationData {
             client_id: operation.client,
-            start: self.clock.tick(operation.call),
+            start: self.clock.tick_at(operation.call),
             original_start: operation.call.to_string(),
-            end: self.clock.tick(operation.ret),
+            end: self.clock.tick_at(operation.ret),
             original_end: operation.ret.to_string(),
             description: self.truncate(&description),
         }
     }
 
     /// Returns the states of a partial linearization.
-    fn replay(&mut self, sequence: &[usize], numbers: &BTreeMap<usize, usize>) -> Vec<Step> {
+    fn replay_steps(&mut self, sequence: &[usize], numbers: &BTreeMap<usize, usize>) -> Vec<Step> {
         let model = self.page.model;
         let mut state = model.init();
         let mut steps = Vec::with_capacity(sequence.len());
@@ -218,7 +221,7 @@ impl<M: Model> PageBuilder<'_, M> {
         steps
     }
 
-    fn annotation(&mut self, note: &Annotation) -> AnnotationData {
+    fn build_annotation(&mut self, note: &Annotation) -> AnnotationData {
         let (client_id, tag) = match &note.lane {
             Lane::Client(client) => (*client, String::new()),
             Lane::Tag(tag) => (0, tag.clone()),
@@ -227,9 +230,9 @@ impl<M: Model> PageBuilder<'_, M> {
         AnnotationData {
             client_id,
             tag,
-            start: self.clock.tick(note.start),
+            start: self.clock.tick_at(note.start),
             original_start: note.start.to_string(),
-            end: self.clock.tick(end),
+            end: self.clock.tick_at(end),
             original_end: end.to_string(),
             description: note.description.clone(),
             details: note.details.clone(),
@@ -245,17 +248,18 @@ impl<M: Model> PageBuilder<'_, M> {
 
     fn truncate_with_len(&mut self, text: &str, length: usize) -> String {
         let shorter = truncated_with_len(text, length);
-        self.truncated += usize::from(shorter.is_some());
+        self.truncated_texts += usize::from(shorter.is_some());
         shorter.unwrap_or_else(|| text.to_owned())
     }
 
-    fn left_out(&self) -> Vec<String> {
+    fn omission_notes(&self) -> Vec<String> {
         let mut left_out = Vec::new();
-        if self.truncated > 0 {
-            left_out.push(format!("long texts shortened in the middle: {}", self.truncated));
+        if self.truncated_texts > 0 {
+            left_out.push(format!("long texts shortened in the middle: {}", self.truncated_texts));
         }
-        if self.dropped > 0 {
-            left_out.push(format!("shorter partial linearizations left out: {}", self.dropped));
+        if self.omitted_orders > 0 {
+            left_out
+                .push(format!("shorter partial linearizations left out: {}", self.omitted_orders));
         }
         left_out
     }

@@ -11,30 +11,28 @@ use crate::{Limits, Model, Operation, Text, Verdict, check_operations};
 /// A faster [`VersionedModel`] for one history. It knows in advance which operations see
 /// which version.
 ///
-/// The version of a key only increases. So if a put takes effect too early, the
-/// operations that must still see the old version can never succeed. With the plain
-/// model, the search notices this late. Before that, it tries many orders of the
-/// operations that follow. This model does not allow such a put. Neither does it allow
-/// a put that may have taken effect, if another put certainly replaced the same version,
-/// or if a get reads another value at the next version. So the search seldom makes a
-/// wrong choice, and takes a few steps for each operation.
+/// Versions only increase, so a put that is linearized too early dooms every operation that must
+/// still see the old version. The plain model notices this only after trying many orders; this one
+/// rejects the put. It also rejects an uncertain put if a different put definitely replaced that
+/// version, or if a get reads a different value at the next one. The search thus rarely backtracks,
+/// and takes a few steps per operation.
 ///
 /// The verdicts are the same as with [`VersionedModel`]. But the page shows less, because
 /// the states have no values.
 #[derive(Clone, Debug)]
 pub struct ReadAwareVersionedModel {
     /// For each key, the versions that occur in the history.
-    versions: Map<Arc<str>, Map<u64, Facts>>,
+    versions: Map<Arc<str>, Map<u64, VersionFacts>>,
 }
 
 type Map<K, V> = HashMap<K, V, FixedState>;
 
 /// What the whole history says about one version of a key.
 #[derive(Clone, Debug, Default)]
-struct Facts {
+struct VersionFacts {
     /// The number of operations whose output shows that the key had this version. Puts
     /// that replaced this version do not count.
-    seen: u64,
+    read_count: u64,
     /// The value that the first get has read. Empty if there is none.
     value: Text,
     /// Whether a put certainly replaced this version.
@@ -44,14 +42,12 @@ struct Facts {
 /// The state of a key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct VersionState {
-    /// The version of the key.
     version: u64,
     /// How many operations have seen this version so far.
-    seen: u64,
+    read_count: u64,
 }
 
-/// Returns the version that the key had at the operation, if the output shows it and the
-/// operation did not change it.
+/// Returns the version that an operation observed without changing it, if its output shows one.
 fn seen_version(output: &VersionedOutput) -> Option<u64> {
     match output {
         VersionedOutput::Value(_, version) => Some(*version),
@@ -61,8 +57,8 @@ fn seen_version(output: &VersionedOutput) -> Option<u64> {
 }
 
 impl ReadAwareVersionedModel {
-    /// Checks a history with its model. This function is not generic, so the search is compiled
-    /// with this crate's optimisation, also for a caller that has none.
+    /// Checks a history with its model. This function is not generic, so the search uses this
+    /// crate's optimisation level even if the caller is unoptimised.
     pub fn check(
         history: &[Operation<VersionedInput, VersionedOutput>],
         limits: Limits,
@@ -72,15 +68,15 @@ impl ReadAwareVersionedModel {
 
     /// Creates a model that is valid only for this history.
     pub fn of(history: &[Operation<VersionedInput, VersionedOutput>]) -> Self {
-        let mut versions: Map<Arc<str>, Map<u64, Facts>> = Map::default();
+        let mut versions: Map<Arc<str>, Map<u64, VersionFacts>> = Map::default();
         for Operation { input, output, .. } in history {
             let by_version = versions.entry_ref(input.key()).or_default();
             if let Some(version) = seen_version(output) {
                 let facts = by_version.entry(version).or_default();
-                if let (0, VersionedOutput::Value(value, _)) = (facts.seen, output) {
+                if let (0, VersionedOutput::Value(value, _)) = (facts.read_count, output) {
                     facts.value = value.clone();
                 }
-                facts.seen += 1;
+                facts.read_count += 1;
             } else if let (VersionedInput::Put { version, .. }, VersionedOutput::Written) =
                 (input, output)
             {
@@ -97,7 +93,7 @@ impl Model for ReadAwareVersionedModel {
     type State = VersionState;
 
     fn init(&self) -> VersionState {
-        VersionState { version: 0, seen: 0 }
+        VersionState { version: 0, read_count: 0 }
     }
 
     fn step(
@@ -106,9 +102,9 @@ impl Model for ReadAwareVersionedModel {
         input: &VersionedInput,
         output: &VersionedOutput,
     ) -> Option<VersionState> {
-        let VersionState { version: current, seen } = *state;
+        let VersionState { version: current, read_count } = *state;
         let by_version = self.versions.get(input.key())?;
-        let unseen = Facts::default();
+        let unseen = VersionFacts::default();
         let facts = by_version.get(&current).unwrap_or(&unseen);
         if !is_legal(&facts.value, current, input, output) {
             return None;
@@ -116,14 +112,14 @@ impl Model for ReadAwareVersionedModel {
         match input {
             VersionedInput::Put { value, version, .. } if *version == current => {
                 let next = by_version.get(&(current + 1)).unwrap_or(&unseen);
-                let is_in_order = seen == facts.seen
-                    && (next.seen == 0 || next.value == *value)
+                let is_in_order = read_count == facts.read_count
+                    && (next.read_count == 0 || next.value == *value)
                     && (*output == VersionedOutput::Written || !facts.is_replaced);
-                is_in_order.then_some(VersionState { version: current + 1, seen: 0 })
+                is_in_order.then_some(VersionState { version: current + 1, read_count: 0 })
             }
             _ => {
-                let seen = seen + u64::from(seen_version(output).is_some());
-                Some(VersionState { version: current, seen })
+                let read_count = read_count + u64::from(seen_version(output).is_some());
+                Some(VersionState { version: current, read_count })
             }
         }
     }

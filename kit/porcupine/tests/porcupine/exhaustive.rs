@@ -1,5 +1,4 @@
-//! Compares the checker with the definition of linearizability. For small
-//! histories, the tests try all orders.
+//! Compares the linearizability checker with a brute-force search on small histories.
 
 use crate::support::Random;
 use porcupine::register::{RegisterInput, RegisterModel, RegisterOutput};
@@ -9,8 +8,7 @@ const MODEL: RegisterModel = RegisterModel { initial: None };
 
 type History = Vec<Operation<RegisterInput, RegisterOutput>>;
 
-/// Returns operations at random times with random outputs. Times are often
-/// equal.
+/// Returns operations with random outputs and random, often equal, times.
 fn random_history(random: &mut Random) -> History {
     let mut number = |limit: u64| random.below(limit) as i64;
     let mut history = Vec::new();
@@ -46,7 +44,7 @@ fn some_order_is_legal(state: Option<i64>, rest: &History) -> bool {
 }
 
 #[test]
-fn verdicts_are_those_of_the_definition() {
+fn verdicts_match_brute_force() {
     let mut random = Random::new(1);
     let mut linearizable = 0;
     for _ in 0..3_000 {

@@ -181,7 +181,7 @@ fn jepsen_reader_preserves_integer_values() {
 }
 
 /// The start of a file, an event with its process, type, function and value, and the end.
-const NOTATIONS: [[&str; 3]; 8] = [
+const FILE_FORMATS: [[&str; 3]; 8] = [
     ["", "{:process $p, :type :$t, :f :$f, :value $v}\n", ""],
     ["; a test\n(", "#jepsen.history.Op{:index 1N :value $v\n :f :$f :type :$t :process $p} ", ")"],
     ["[", r#"{"process":$p,"type":"$t","f":"$f","value":$v,"debug":{"a":0.5}},"#, "]"],
@@ -227,7 +227,7 @@ fn random_file(random: &mut Random, [start, event, end]: [&str; 3]) -> (String, 
 #[test]
 fn every_notation_gives_the_operations_that_were_written() {
     for seed in 0..400 {
-        let (text, expected) = random_file(&mut Random::new(seed), NOTATIONS[seed as usize % 8]);
+        let (text, expected) = random_file(&mut Random::new(seed), FILE_FORMATS[seed as usize % 8]);
         let read = History::parse(&text).and_then(|history| history.registers("nil"));
         let (model, operations) = read.unwrap_or_else(|error| panic!("{error}:\n{text}"));
         let found = operations.iter().map(|it| model.describe_operation(&it.input, &it.output));
@@ -240,7 +240,7 @@ fn a_damaged_file_has_a_verdict_or_an_error_in_one_of_its_lines() {
     let mut errors = 0;
     for seed in 0..4000 {
         let mut random = Random::new(seed);
-        let (text, _) = random_file(&mut random, NOTATIONS[seed as usize % 8]);
+        let (text, _) = random_file(&mut random, FILE_FORMATS[seed as usize % 8]);
         let damaged = random.damage(text.as_bytes(), 1 + seed / 1000);
         let text = String::from_utf8_lossy(&damaged);
         if let Err(error) = verdict(&text) {

@@ -1,5 +1,4 @@
-//! Tests of user-defined models: a set, and a register that does not reveal its
-//! choices.
+//! Tests the checker with custom models: a set and a nondeterministic register.
 
 use std::collections::BTreeSet;
 use std::hash::{Hash, Hasher};
@@ -11,8 +10,7 @@ use porcupine::{
 /// The input of a set: a number to add, or `None` to read the whole set.
 type SetInput = Option<u32>;
 
-/// A set. The output of a read is the content of the set, or `None` if the read
-/// never returned.
+/// A set. A read outputs its contents, or `None` if it never returned.
 struct SetModel;
 
 impl Model for SetModel {
@@ -59,8 +57,7 @@ fn read_of_a_set_may_see_concurrent_additions() {
 /// The input of a register that holds several numbers.
 #[derive(Debug)]
 enum SubsetInput {
-    /// Store some of these numbers. The register does not report which numbers it
-    /// stored.
+    /// Store an unspecified subset of these numbers.
     PutAny(Vec<u32>),
     /// Return some of the numbers.
     GetAny,

@@ -1,4 +1,4 @@
-//! Tests of the data of a page. They read the data back from the HTML file.
+//! Tests the JSON data embedded in a history's HTML page.
 
 use porcupine::kv::{KvInput, KvModel, KvOutput};
 use porcupine::register::{self, RegisterModel};
@@ -24,7 +24,10 @@ fn put(client: usize, key: &str, value: &str, times: [i64; 2]) -> Operation<KvIn
 }
 
 /// Returns the page of a history, and the data in it.
-fn page(history: &[Operation<KvInput, KvOutput>], annotations: Vec<Annotation>) -> (String, Value) {
+fn render_page(
+    history: &[Operation<KvInput, KvOutput>],
+    annotations: Vec<Annotation>,
+) -> (String, Value) {
     let report = check_operations_verbose(&KvModel, history, Limits::NONE);
     let mut file = Vec::new();
     let page = Page::new(&KvModel, history, &report).title("a <title>").annotate(annotations);
@@ -36,16 +39,14 @@ fn page(history: &[Operation<KvInput, KvOutput>], annotations: Vec<Annotation>) 
     (html, data)
 }
 
-/// Returns the start and the end of each operation of a partition.
-fn times(partition: &Value) -> Vec<[i64; 2]> {
+fn operation_intervals(partition: &Value) -> Vec<[i64; 2]> {
     let number = |time: &Value| time.as_i64().expect("a time is a number");
     let history = partition["History"].as_array().expect("the value is a list");
     history.iter().map(|one| [number(&one["Start"]), number(&one["End"])]).collect()
 }
 
-/// Returns the steps of a partial linearization. A step is an operation and the
-/// value after it.
-fn steps(steps: &[(usize, &str)]) -> Vec<Value> {
+/// Builds a partial linearization's JSON from each operation and its resulting value.
+fn steps_json(steps: &[(usize, &str)]) -> Vec<Value> {
     let step =
         |&(index, value)| json!({ "Index": index, "StateDescription": format!("'{value}'") });
     steps.iter().map(step).collect()
@@ -53,7 +54,7 @@ fn steps(steps: &[(usize, &str)]) -> Vec<Value> {
 
 #[test]
 fn page_has_the_data_of_an_illegal_history() {
-    let (_, data) = page(
+    let (_, data) = render_page(
         &[
             get(0, "x", "w", [0, 100]),
             put(1, "x", "y", [5, 10]),
@@ -75,13 +76,13 @@ fn page_has_the_data_of_an_illegal_history() {
     assert_eq!(x["Failure"], "client 5: get('x') -> 'z' between 25 and 35 cannot be placed");
     let expected =
         [[0, 1300], [100, 200], [0, 200], [300, 500], [600, 800], [400, 600], [500, 700]];
-    assert_eq!(times(x), expected);
-    assert_eq!(times(y), [[900, 1200], [1000, 1100]]);
-    let longest = steps(&[(2, "z"), (1, "y"), (3, "y"), (6, "y"), (4, "w"), (0, "w")]);
-    let other = steps(&[(1, "y"), (2, "z"), (5, "z")]);
+    assert_eq!(operation_intervals(x), expected);
+    assert_eq!(operation_intervals(y), [[900, 1200], [1000, 1100]]);
+    let longest = steps_json(&[(2, "z"), (1, "y"), (3, "y"), (6, "y"), (4, "w"), (0, "w")]);
+    let other = steps_json(&[(1, "y"), (2, "z"), (5, "z")]);
     assert_eq!(x["PartialLinearizations"], json!([longest, other]));
     assert_eq!(x["Largest"], json!({"0": 0, "1": 0, "2": 0, "3": 0, "4": 0, "5": 1, "6": 0}));
-    assert_eq!(y["PartialLinearizations"], json!([steps(&[(1, "a"), (0, "a")])]));
+    assert_eq!(y["PartialLinearizations"], json!([steps_json(&[(1, "a"), (0, "a")])]));
     assert_eq!(y["Largest"], json!({"0": 0, "1": 0}));
     assert_eq!(x["History"][0]["Description"], "get('x') -> 'w'");
     assert_eq!(x["History"][0]["OriginalEnd"], "100");
@@ -92,7 +93,7 @@ fn page_has_the_data_of_an_illegal_history() {
 #[test]
 fn values_are_escaped() {
     let value = "</script><script>alert(1)</script> & \u{2028} \"'\\";
-    let (html, data) = page(&[put(0, "<k>", value, [0, 1])], Vec::new());
+    let (html, data) = render_page(&[put(0, "<k>", value, [0, 1])], Vec::new());
     assert_eq!(html.matches("</script").count(), 1);
     assert_eq!(html.matches("<script").count(), 1);
     assert!(html.contains("<h1>a &lt;title&gt;</h1>"));
@@ -107,7 +108,7 @@ fn annotations_use_the_clock_of_the_operations() {
         Annotation::new("server 1", 10, 20, "down").details("killed").colors("white", "#a00"),
         Annotation { lane: Lane::Client(0), ..Annotation::new("", 30, 5, "left") },
     ];
-    let (_, data) = page(&[put(0, "k", "v", [0, 10])], annotations.clone());
+    let (_, data) = render_page(&[put(0, "k", "v", [0, 10])], annotations.clone());
     let expected = json!([
         {
             "ClientId": 0, "Tag": "server 1", "Annotation": true,
@@ -122,7 +123,7 @@ fn annotations_use_the_clock_of_the_operations() {
         },
     ]);
     assert_eq!(data["Annotations"], expected);
-    let (_, data) = page(&[], annotations);
+    let (_, data) = render_page(&[], annotations);
     assert_eq!(data["Partitions"], json!([]));
     assert_eq!(data["Annotations"][0]["Start"], 100);
 }
@@ -130,7 +131,7 @@ fn annotations_use_the_clock_of_the_operations() {
 #[test]
 fn long_values_are_shortened_and_the_page_says_so() {
     let long = "é".repeat(10_000) + "end";
-    let (_, data) = page(&[put(0, "k", &long, [0, 1])], Vec::new());
+    let (_, data) = render_page(&[put(0, "k", &long, [0, 1])], Vec::new());
     let description = data["Partitions"][0]["History"][0]["Description"]
         .as_str()
         .expect("the description is a text");
@@ -168,6 +169,6 @@ fn a_growing_value_is_shown_after_each_operation() {
     };
     let expected =
         [(0, "a"), (1, "a"), (2, &cut(133, "")), (3, &cut(134, "z")), (4, "b"), (5, "bc")];
-    let (_, data) = page(&history, Vec::new());
-    assert_eq!(data["Partitions"][0]["PartialLinearizations"], json!([steps(&expected)]));
+    let (_, data) = render_page(&history, Vec::new());
+    assert_eq!(data["Partitions"][0]["PartialLinearizations"], json!([steps_json(&expected)]));
 }

@@ -1,4 +1,4 @@
-//! Tests that several threads find the same verdicts as one.
+//! Checks that the parallel linearizability checker agrees with the single-threaded one.
 
 use std::time::{Duration, Instant};
 

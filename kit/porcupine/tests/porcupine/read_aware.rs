@@ -1,5 +1,4 @@
-//! Tests that `ReadAwareKvModel` finds the same verdicts as `KvModel`, in fewer
-//! steps.
+//! Checks that `ReadAwareKvModel` reaches the same verdicts as `KvModel` in fewer steps.
 
 use crate::support::{History, Plan, Random, Service, history};
 use porcupine::kv::{KvInput, KvModel, KvOutput, ReadAwareKvModel};
@@ -24,8 +23,7 @@ fn random_history(random: &mut Random) -> History {
     let mut number = |limit: u64| random.below(limit) as i64;
     let mut history = Vec::new();
     for client in 0..=number(6) as usize {
-        // The pieces have different lengths, so that several sequences of appends can build the
-        // same value.
+        // The lengths differ, so that several sequences of appends can build the same value.
         let value = Text::from(["a", "b", "ab", ""][number(4) as usize]);
         let read = KvOutput::Value(Text::from(["", "a", "b", "ab", "ba"][number(5) as usize]));
         let (input, output) = match number(5) {
@@ -86,10 +84,9 @@ fn contended_history(clients: usize, missing: usize) -> History {
     (0..clients).map(append).chain([get]).collect()
 }
 
-/// Such histories occur when the network heals: the operations of all clients
-/// that were blocked overlap.
+/// When a network heals, the operations of all blocked clients overlap like this.
 #[test]
-fn overlapping_appends_cost_subsets_instead_of_orders() {
+fn overlapping_appends_avoid_factorial_search() {
     const CLIENTS: usize = 12;
     for (missing, verdict) in [(0, Verdict::Ok), (1, Verdict::Illegal)] {
         let history = contended_history(CLIENTS, missing);

@@ -6,27 +6,26 @@ use porcupine::kv::{self, KvModel, WholeKvModel};
 use porcupine::register::{RegisterInput, RegisterModel, RegisterOutput};
 use porcupine::*;
 
-/// A register operation: input, output, time of the call and time of the
-/// return.
-type Step = (RegisterInput, RegisterOutput, i64, i64);
+/// The input, output, call time and return time.
+type RegisterOp = (RegisterInput, RegisterOutput, i64, i64);
 
 const REGISTER: RegisterModel = RegisterModel { initial: Some(0) };
 
-fn write(value: i64, call: i64, ret: i64) -> Step {
+fn write(value: i64, call: i64, ret: i64) -> RegisterOp {
     (RegisterInput::Write(value), RegisterOutput::Written, call, ret)
 }
 
-fn read(value: i64, call: i64, ret: i64) -> Step {
+fn read(value: i64, call: i64, ret: i64) -> RegisterOp {
     (RegisterInput::Read, RegisterOutput::Value(Some(value)), call, ret)
 }
 
-fn history(steps: &[Step]) -> Vec<Operation<RegisterInput, RegisterOutput>> {
+fn history(steps: &[RegisterOp]) -> Vec<Operation<RegisterInput, RegisterOutput>> {
     let operation =
         |(client, &(input, output, call, ret))| Operation { client, input, call, output, ret };
     steps.iter().enumerate().map(operation).collect()
 }
 
-fn verdict(steps: &[Step]) -> Verdict {
+fn verdict(steps: &[RegisterOp]) -> Verdict {
     let history = history(steps);
     let report = check_operations(&REGISTER, &history, Limits::NONE);
     let verbose = check_operations_verbose(&REGISTER, &history, Limits::NONE);
@@ -50,8 +49,7 @@ fn operations_may_have_zero_duration() {
     assert_eq!(verdict(&gone_back), Verdict::Illegal);
 }
 
-/// Intervals are closed, so an operation that ends when another operation
-/// starts is concurrent with it.
+/// Intervals are closed, so operations that touch are concurrent.
 #[test]
 fn calls_come_before_returns_at_the_same_time() {
     assert_eq!(verdict(&[write(1, 0, 10), read(0, 10, 20)]), Verdict::Ok);
@@ -201,8 +199,7 @@ fn slow_steps_do_not_delay_the_time_limit() {
     assert!(start.elapsed() < Duration::from_secs(2), "{:?}", start.elapsed());
 }
 
-/// When a partition is decided, the check frees the memory of its search. So
-/// only undecided partitions count against the memory limit.
+/// Only undecided partitions count against the memory limit.
 #[test]
 fn decided_partitions_hold_no_memory() {
     let verdict = |keys: i64, operations: i64| {
@@ -223,8 +220,7 @@ fn decided_partitions_hold_no_memory() {
     assert_eq!(verdict(50, 5_000), Verdict::Ok);
 }
 
-/// The search of the first partition would take forever, but the second
-/// partition is refuted immediately.
+/// The first partition would take forever, but the second is refuted immediately.
 #[test]
 fn refuted_partition_ends_the_check() {
     let operation =

@@ -1,4 +1,4 @@
-//! Tests that a text does not depend on the pieces from which it was built.
+//! Tests equality, hashing and dropping of `Text`, the checker's chunked string type.
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
@@ -10,32 +10,32 @@ fn hash(text: &Text) -> u64 {
     hasher.finish()
 }
 
-fn joined(pieces: &[&str]) -> Text {
-    pieces.iter().fold(Text::EMPTY, |text, &piece| text.append(&piece.into()))
+fn from_chunks(chunks: &[&str]) -> Text {
+    chunks.iter().fold(Text::EMPTY, |text, &chunk| text.append(&chunk.into()))
 }
 
 #[test]
-fn pieces_do_not_change_a_text() {
+fn equality_ignores_chunk_boundaries() {
     let whole = Text::from("one two three");
-    for pieces in
+    for chunks in
         [&["one", " two", " three"][..], &["o", "", "ne two thre", "e"], &["one two three"]]
     {
-        let text = joined(pieces);
+        let text = from_chunks(chunks);
         assert_eq!((&text, hash(&text), text.len()), (&whole, hash(&whole), 13));
         assert_eq!(text.to_string(), "one two three");
         assert_eq!(text.append(&"!".into()), Text::from("one two three!"));
     }
-    let tail = joined(&["two ", "three"]);
+    let tail = from_chunks(&["two ", "three"]);
     assert_eq!(Text::from("one ").append(&tail), whole);
 }
 
 #[test]
 fn different_texts_are_not_equal() {
-    let text = joined(&["ab", "cd"]);
+    let text = from_chunks(&["ab", "cd"]);
     for other in ["", "abc", "abcde", "abce", "xbcd"] {
         assert_ne!(text, Text::from(other));
     }
-    assert_ne!(text, joined(&["ab", "ce"]));
+    assert_ne!(text, from_chunks(&["ab", "ce"]));
     assert_eq!(Text::from(""), Text::EMPTY);
     assert!(Text::EMPTY.is_empty());
 }
@@ -57,9 +57,9 @@ fn texts_with_equal_hashes_are_not_equal() {
 fn long_texts_are_cheap_to_compare_and_drop() {
     let (mut left, mut right) = (Text::EMPTY, Text::EMPTY);
     for number in 0..200_000 {
-        let piece = number.to_string();
-        left = left.append(&piece.as_str().into());
-        right = right.append(&piece.as_str().into());
+        let chunk = number.to_string();
+        left = left.append(&chunk.as_str().into());
+        right = right.append(&chunk.as_str().into());
         assert!(left == right);
     }
     assert_eq!(left.len(), right.to_string().len());

@@ -1,5 +1,4 @@
-//! Generates histories of a key/value service from a seed. The service is
-//! correct, or broken in a known way.
+//! Generates seeded histories of a key/value service that is correct or has a known bug.
 
 #![allow(dead_code, reason = "each test binary uses only a part of this module")]
 
@@ -80,10 +79,8 @@ fn generate_calls(plan: Plan) -> Vec<PlannedOp> {
     planned
 }
 
-/// Sets the outputs of the operations, in the order of their effects. A broken
-/// service makes one mistake, in the second half of the operations. It makes
-/// the mistake at the first operation where no order of the operations could
-/// explain the wrong output.
+/// Sets the outputs in order of effect. A broken service makes one mistake, at the first operation
+/// in the second half where no reordering could explain it.
 fn compute_outputs(planned: &mut [PlannedOp], service: Service) {
     let wrong = (planned.len() / 2..planned.len()).find(|&at| match service {
         Service::Correct => false,
