@@ -88,16 +88,15 @@ struct State {
     /// The machine of each server's latest incarnation, by the server's id.
     machines: Shared<BTreeMap<usize, Arc<Machine>>>,
     held: HeldMessages,
-    threads: stalls::StallState,
+    stalls: stalls::StallState,
     /// Set while the workload of systematic fault injection runs.
     workload: Shared<Option<sweep::ActiveWorkload>>,
-    /// Selects the requests to drop.
-    filter: Shared<Option<DropFilter>>,
+    drop_filter: Shared<Option<DropFilter>>,
     link_count: AtomicU64,
     /// The number of calls of [`Faults::moved`].
-    transitions: AtomicU64,
-    /// Set if the faults belong to a test, and not only to some ends.
-    saves: Option<SaveAlarm>,
+    transition_count: AtomicU64,
+    /// `None` if the faults apply only to individual client ends, not to a whole test.
+    save_alarm: Option<SaveAlarm>,
     coverage: Coverage,
     log: Arc<Shared<Vec<Incident>>>,
 }
@@ -107,15 +106,14 @@ type DropFilter = Arc<dyn Fn(&Request<'_>) -> bool + Send + Sync>;
 #[derive(Clone, Copy)]
 struct ActiveFault {
     fault: Fault,
-    /// The time on the run's clock at which the fault ends.
-    until: Duration,
+    expires_at: Duration,
     /// Determines which links or call sites the fault affects.
     salt: u64,
 }
 
 impl ActiveFault {
     fn is_unexpired(&self) -> bool {
-        time::peek() < self.until
+        time::peek() < self.expires_at
     }
 
     /// Returns whether the fault affects this link or call site: one in `n`, always the same ones.
@@ -125,26 +123,26 @@ impl ActiveFault {
 }
 
 impl Faults {
-    /// Creates the faults of a test. They reach each [`TestNetwork`](crate::TestNetwork) and
-    /// cluster that the test creates later. At first nothing fails.
+    /// Enables fault injection for every [`TestNetwork`](crate::TestNetwork) and cluster that the
+    /// test creates afterwards. No fault is active at first.
     pub fn new(context: &Context) -> Self {
-        let (coverage, saves) = (context.coverage().clone(), Some(SaveAlarm::new()));
+        let (coverage, save_alarm) = (context.coverage().clone(), Some(SaveAlarm::new()));
         let faults = Faults(Arc::new(State {
             coverage,
-            saves,
+            save_alarm,
             log: context.incidents(),
             ..State::default()
         }));
         context.set_faults(faults.clone());
         let log = context.incidents();
-        let stalls = faults.0.threads.report_lines();
+        let stalls = faults.0.stalls.report_lines();
         context.describe_detail(move || {
-            [fault_log::latest_lines(&log.get()), stalls()].concat().join("\n")
+            [fault_log::format_recent_faults(&log.get()), stalls()].concat().join("\n")
         });
         faults
     }
 
-    /// Makes each later end of a network a faulty link.
+    /// Applies the faults to every client end that the network creates from now on.
     pub fn attach(&self, network: &Network) {
         let faults = self.clone();
         network.intercept(move |wire| FaultyLink::from_wire(&faults, wire));
@@ -158,7 +156,7 @@ impl Faults {
     /// Adds a fault that ends after this time.
     pub fn inject(&self, fault: Fault, lasts: Duration) {
         let now = time::peek();
-        trace::event(fault.event());
+        trace::event(fault.begin_event());
         if let Ok(nanos) = now.saturating_add(lasts).as_nanos().try_into() {
             trace::note(fault::Expires { nanos }, String::new);
         }
@@ -186,7 +184,7 @@ impl Faults {
     /// From now on, drops each request for which `is_lost` returns true. It must not block.
     #[doc(hidden)]
     pub fn lose_requests(&self, is_lost: impl Fn(&Request<'_>) -> bool + Send + Sync + 'static) {
-        self.0.filter.with(|filter| *filter = Some(Arc::new(is_lost)));
+        self.0.drop_filter.with(|filter| *filter = Some(Arc::new(is_lost)));
     }
 
     /// Ends all faults, and releases all held messages and stalled threads. Failed machines
@@ -201,7 +199,7 @@ impl Faults {
     /// Signals a lab-specific transition, such as a new configuration or a finished task. This
     /// releases some held messages.
     pub fn moved(&self) {
-        self.0.transitions.fetch_add(1, Relaxed);
+        self.0.transition_count.fetch_add(1, Relaxed);
         self.0.held.signal(Trigger::Transition);
     }
 
@@ -211,22 +209,21 @@ impl Faults {
         self.0.machines.with(|machines| machines.get(&id).cloned())
     }
 
-    /// Returns the machine of the server that the calling factory makes.
+    /// Returns the machine of the server that is being constructed.
     pub fn booting(&self) -> Option<Arc<Machine>> {
         self.machine(labrt::thread::server()?)
     }
 
     /// Returns the alarm that counts the saves of all machines.
     pub fn saves(&self) -> &SaveAlarm {
-        self.0.saves.as_ref().expect("the faults of a test have an alarm")
+        self.0.save_alarm.as_ref().expect("the faults of a test have an alarm")
     }
 
-    fn add(&self, fault: Fault, until: Duration) {
-        let new = ActiveFault { fault, until, salt: labrt::rng().next_u64() };
+    fn add(&self, fault: Fault, expires_at: Duration) {
+        let new = ActiveFault { fault, expires_at, salt: labrt::rng().next_u64() };
         self.0.active.with(|active| *active = active.iter().copied().chain([new]).collect());
     }
 
-    /// Ends the faults that `keeps` rejects.
     fn retain(&self, keeps: impl Fn(&ActiveFault) -> bool) {
         let active = self.0.active.get();
         if !active.iter().all(&keeps) {
@@ -238,7 +235,6 @@ impl Faults {
         }
     }
 
-    /// Returns the faults that are active now.
     fn active(&self) -> impl Iterator<Item = ActiveFault> + use<> {
         let active = self.0.active.get();
         (0..active.len()).map(move |i| active[i]).filter(ActiveFault::is_unexpired)
@@ -246,7 +242,7 @@ impl Faults {
 
     /// Records that a fault of this kind took effect.
     fn record_hit(&self, kind: Kind) {
-        self.0.coverage.fault(kind, true);
+        self.0.coverage.record_fault(kind, true);
     }
 }
 

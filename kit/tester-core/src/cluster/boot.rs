@@ -37,11 +37,11 @@ impl<N: Node> Cluster<N> {
     /// Starts server `i` with its connections to `peers` already enabled.
     fn start_with_peers(&self, i: usize, peers: &[usize]) {
         self.crash(i);
-        let ends = self.wiring.renew(i);
+        let ends = self.wiring.replace_ends(i);
         peers.iter().for_each(|&peer| self.wiring.enable(i, peer, true));
-        let persister = self.saved.with(|saved| Arc::clone(&saved[i]));
-        // Watch the storage too: if a thread still runs after the kill, it usually
-        // holds the storage. On a machine, the server gets a copy.
+        let persister = self.persisters.with(|saved| Arc::clone(&saved[i]));
+        // Watch the storage too, because a thread that outlives the kill usually holds it. With
+        // fault injection, the server gets a copy.
         let persister = self.attach_machine(i, persister);
         let storage = watch(&persister);
         let incarnation = self.status.with(|status| {
@@ -65,7 +65,7 @@ impl<N: Node> Cluster<N> {
     }
 
     /// Starts server `i` and connects it. Its constructor can call the connected servers.
-    pub(crate) fn revive(&self, i: usize) {
+    pub(crate) fn start_connected(&self, i: usize) {
         self.start_with_peers(i, &self.connected());
         self.connect(i);
     }
@@ -75,7 +75,7 @@ impl<N: Node> Cluster<N> {
         let Some(faults) = self.context().faults() else { return disk };
         let (machine, storage) = faults.boot(self.server_id(i), disk);
         let (network, wiring) = (self.network().clone(), self.wiring());
-        machine.at_failure(move || {
+        machine.on_failure(move || {
             trace::note(events::Stopping { peer: wiring.server_id(i) }, String::new);
             trace::note(events::MachineFails { peer: wiring.server_id(i) }, String::new);
             network.delete_server(wiring.servers()[i].clone());
@@ -101,8 +101,7 @@ impl<N: Node> Cluster<N> {
         self.status.with(|status| status.alive[i] = true);
         trace::note(events::Started { peer: self.server_id(i) }, String::new);
         self.notify_monitors(i, Event::Boot);
-        // Add the server to the network last, so that the harness knows the server before
-        // the first request arrives.
+        // Join the network last, so that the harness knows the server before any request arrives.
         let machine = self.machine(i);
         let network = self.network().clone();
         let name = self.names()[i].clone();
@@ -122,7 +121,8 @@ impl<N: Node> Cluster<N> {
         incarnation: u64,
         watches: impl IntoIterator<Item = Watch>,
     ) {
-        let new = watches.into_iter().map(|watch| WatchedObject { server, incarnation, watch });
-        self.watched.with(|watched| watched.extend(new));
+        let new =
+            watches.into_iter().map(|weak_ref| WatchedObject { server, incarnation, weak_ref });
+        self.leak_watches.with(|watched| watched.extend(new));
     }
 }

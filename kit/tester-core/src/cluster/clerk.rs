@@ -1,11 +1,10 @@
-//! The client ends that connect a clerk to the servers.
+//! The RPC endpoints that connect a clerk (a service's client) to the servers.
 
 use labrpc::{ClientEnd, Name, Network};
 
 use crate::cluster::wiring::fresh_ends;
 
-/// The client ends of one clerk: one to each server of a cluster, under random
-/// names.
+/// A clerk's randomly named client ends, one for each server of a cluster.
 ///
 /// The ends are disabled until [`connect`](Self::connect). The connections
 /// between the servers do not affect these ends. So a clerk can reach a server

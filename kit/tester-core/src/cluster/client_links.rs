@@ -1,4 +1,4 @@
-//! Creates a caller's client ends on demand, by server name, and lets a test disable them.
+//! Creates a caller's RPC endpoints on demand, by server name, and lets a test disable them.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -24,20 +24,19 @@ pub struct Links(Arc<LinksState>);
 
 struct LinksState {
     network: Network,
-    late: LateRequests,
+    late_requests: LateRequests,
     table: Mutex<LinkTable>,
 }
 
 struct LinkTable {
-    /// Whether a new connection is open.
-    open: bool,
+    open_by_default: bool,
     links: BTreeMap<String, Link>,
 }
 
 /// The only end from the caller to one server.
 #[derive(Clone)]
 struct Link {
-    name: Name,
+    end_name: Name,
     end: ClientEnd,
 }
 
@@ -50,8 +49,8 @@ impl Links {
     /// Creates the connections of one caller, as [`new`](Self::new) does. Some of the
     /// caller's requests may arrive again later.
     pub fn with_late_requests(network: &Network, late: &LateRequests) -> Self {
-        let table = Mutex::new(LinkTable { open: true, links: BTreeMap::new() });
-        Links(Arc::new(LinksState { network: network.clone(), late: late.clone(), table }))
+        let table = Mutex::new(LinkTable { open_by_default: true, links: BTreeMap::new() });
+        Links(Arc::new(LinksState { network: network.clone(), late_requests: late.clone(), table }))
     }
 
     /// Creates the connections of the server that is starting. If it runs on a machine, they are
@@ -61,14 +60,14 @@ impl Links {
         let links = Self::with_late_requests(network, late);
         if let Some(machine) = faults.and_then(Faults::booting) {
             let links = links.clone();
-            machine.at_failure(move || links.open_all(false));
+            machine.on_failure(move || links.open_all(false));
         }
         links
     }
 
     /// Returns the end to a server.
     pub fn to(&self, server: &str) -> ClientEnd {
-        self.link(server).end
+        self.get_or_create(server).end
     }
 
     /// Returns the ends to these servers.
@@ -85,25 +84,25 @@ impl Links {
     /// Opens or cuts the connection to one server. Calls in progress continue if
     /// the network's profile is [`Sockets`](labrpc::Profile::Sockets).
     pub fn open(&self, server: &str, open: bool) {
-        self.0.network.enable(self.link(server).name, open);
+        self.0.network.enable(self.get_or_create(server).end_name, open);
     }
 
     /// Opens or cuts all connections, including those that the caller makes later.
     pub fn open_all(&self, open: bool) {
         let mut table = self.0.table.lock();
-        table.open = open;
+        table.open_by_default = open;
         for link in table.links.values() {
-            self.0.network.enable(link.name.clone(), open);
+            self.0.network.enable(link.end_name.clone(), open);
         }
     }
 
-    fn link(&self, server: &str) -> Link {
-        let LinksState { network, late, table } = &*self.0;
-        let LinkTable { open, links } = &mut *table.lock();
+    fn get_or_create(&self, server: &str) -> Link {
+        let LinksState { network, late_requests, table } = &*self.0;
+        let LinkTable { open_by_default, links } = &mut *table.lock();
         let link = links.entry(server.to_owned()).or_insert_with(|| {
-            let (name, end) = fresh_end(network, server.into());
-            network.enable(name.clone(), *open);
-            Link { name, end: late.wrap(&end) }
+            let (end_name, end) = fresh_end(network, server.into());
+            network.enable(end_name.clone(), *open_by_default);
+            Link { end_name, end: late_requests.wrap(&end) }
         });
         link.clone()
     }

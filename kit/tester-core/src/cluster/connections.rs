@@ -26,7 +26,7 @@ impl<N: Node> Cluster<N> {
             status.connected_servers()
         });
         for j in connected {
-            self.wiring.enable_both(i, j, true);
+            self.wiring.enable_both_ways(i, j, true);
         }
     }
 
@@ -36,22 +36,20 @@ impl<N: Node> Cluster<N> {
         self.log_incident(i, IncidentKind::Disconnect);
         log::info!(target: "TEST", "S{} is cut off", self.server_id(i));
         if self.is_alive(i) {
-            self.context().coverage().fault(Kind::Partition, true);
+            self.context().coverage().record_fault(Kind::Partition, true);
         }
         self.status.with(|status| status.connected[i] = false);
         for j in 0..self.n() {
-            self.wiring.enable_both(i, j, false);
+            self.wiring.enable_both_ways(i, j, false);
         }
     }
 
-    /// Connects the servers within each group, and disconnects the groups from
-    /// each other.
+    /// Connects the servers within each group, and disconnects the groups from each other.
     pub fn partition(&self, groups: &[&[usize]]) {
         self.wiring.partition(self.context(), groups);
     }
 
-    /// Puts each server into one of `groups` groups at random, and partitions the
-    /// servers into these groups.
+    /// Partitions the servers randomly into this many groups.
     pub fn partition_at_random(&self, groups: usize) {
         let mut members = vec![Vec::new(); groups];
         (0..self.n()).for_each(|i| members[labrt::rng().below(groups as u64) as usize].push(i));
@@ -71,14 +69,12 @@ impl<N: Node> Cluster<N> {
         (majority, minority)
     }
 
-    /// Returns whether server `i` is connected. A partition does not change
-    /// this.
+    /// Returns whether server `i` is connected. A partition does not change this.
     pub fn is_connected(&self, i: usize) -> bool {
         self.status.with(|status| status.connected[i])
     }
 
-    /// The connected servers, in order. They are all alive, because a crash
-    /// disconnects the server.
+    /// The connected servers, in order. All are alive, because a crash disconnects a server.
     pub fn connected(&self) -> Vec<usize> {
         self.status.with(|status| status.connected_servers())
     }
@@ -87,13 +83,12 @@ impl<N: Node> Cluster<N> {
     pub fn set_reliable(&self, reliable: bool) {
         log::info!(target: "TEST", "the network is {}reliable", if reliable { "" } else { "un" });
         if !reliable {
-            self.context().coverage().record_lossy();
+            self.context().coverage().record_lossy_network();
         }
         self.network().set_reliable(reliable);
     }
 
-    /// Makes all servers of this cluster reliable or unreliable from now on, but no
-    /// other server of the network.
+    /// Makes this cluster's servers reliable or unreliable, without affecting other clusters.
     pub fn set_servers_reliable(&self, reliable: bool) {
         (0..self.n()).for_each(|i| self.set_server_reliable(i, reliable));
     }
@@ -103,7 +98,7 @@ impl<N: Node> Cluster<N> {
         let un = if reliable { "" } else { "un" };
         log::info!(target: "TEST", "S{} is {un}reliable", self.server_id(i));
         if !reliable {
-            self.context().coverage().record_lossy();
+            self.context().coverage().record_lossy_network();
         }
         self.network().set_server_reliable(self.names()[i].clone(), reliable);
     }

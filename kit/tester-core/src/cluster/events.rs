@@ -1,5 +1,4 @@
-//! The events that a cluster adds to the trace. `peer` is the id of a server.
-//! The id is unique within the test, and log, trace and reports use it.
+//! Trace events for server starts, crashes and partitions. `peer` is a server's test-wide id.
 
 labrt::trace_events! {
     /// The test creates the first cluster of a network, so server ids begin at 0 again.

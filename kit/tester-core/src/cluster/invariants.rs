@@ -32,11 +32,11 @@ impl<N: Node> Cluster<N> {
 
     /// Checks the named invariant: replicas at the same index have the same state.
     pub(super) fn compare_replicas(&self, name: &'static str) {
-        if self.context().checks().defers_replicas() {
+        if self.context().checks().defers_replica_check() {
             return;
         }
         let inspect = self.inspector();
-        let (rules, read) = replicas::rule(self.context(), name, move |i, show| {
+        let (rules, read) = replicas::agreement_invariant(self.context(), name, move |i, show| {
             inspect(i, &mut |node| node.show_replica(show));
         });
         self.add_monitor(rules, read);

@@ -16,7 +16,7 @@ use crate::run::output::Warning;
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Most threads of a killed server have ended after this time. Only calls take longer.
-const QUICK_TIMEOUT: Duration = Duration::from_secs(1);
+const INITIAL_WAIT: Duration = Duration::from_secs(1);
 
 /// The shortest interval at which the tester checks whether killed servers are freed.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -32,12 +32,11 @@ const NO_THREAD_HINT: &str =
 pub(super) struct WatchedObject {
     pub(super) server: usize,
     pub(super) incarnation: u64,
-    pub(super) watch: Watch,
+    pub(super) weak_ref: Watch,
 }
 
-/// Waits until all killed servers of a cluster are freed. If a server is not freed
-/// in time, names the server and its threads, in a failure or in a warning. `first_id` is
-/// the id of server 0.
+/// Waits until a cluster's killed servers are freed. On a timeout, reports the leaked server and
+/// its threads as a failure or a warning. `first_id` is the id of server 0.
 pub(super) fn wait_until_freed(
     context: &Context,
     first_id: usize,
@@ -52,25 +51,25 @@ pub(super) fn wait_until_freed(
     servers.dedup();
     let leak = || {
         let held = watched.with(|watched| {
-            watched.retain(|object| object.watch.strong_count() > 0);
+            watched.retain(|object| object.weak_ref.strong_count() > 0);
             watched.first().map(|first| (first_id + first.server, Some(first.incarnation)))
         });
         if held.is_some() || on_leak != OnLeak::Forbid {
             return held;
         }
-        // The threads of a layer below the server may hold nothing that the test can see.
+        // A lower layer's threads may leak without holding any watched object.
         let server = servers.iter().find(|&&server| !threads_of(server).is_empty())?;
         Some((*server, None))
     };
-    if leak_after(QUICK_TIMEOUT, leak).is_none() {
+    if remaining_leak(INITIAL_WAIT, leak).is_none() {
         return;
     }
-    // One trial of systematic fault injection warns. Waiting for leaks would slow down the rest.
+    // An earlier fault injection trial has already warned, and waiting again would be slow.
     if context.trial().with(|trial| trial.has_leaked) {
         return;
     }
     let earlier = Vec::from_iter(servers.iter().copied().flat_map(threads_of));
-    let Some((server, incarnation)) = leak_after(SHUTDOWN_TIMEOUT - QUICK_TIMEOUT, leak) else {
+    let Some((server, incarnation)) = remaining_leak(SHUTDOWN_TIMEOUT - INITIAL_WAIT, leak) else {
         return;
     };
     let threads = leaking_threads(threads_of(server), &earlier);
@@ -97,7 +96,7 @@ pub(super) fn wait_until_freed(
     context.ignore_leaks();
 }
 
-/// Returns the threads that the code of a server has started, in any incarnation.
+/// Returns the threads that a server spawned, in any incarnation.
 fn threads_of(server: usize) -> Vec<Waiter> {
     let mut threads = thread::threads_of(server);
     threads.retain(|thread| !is_late_request(thread));
@@ -105,7 +104,7 @@ fn threads_of(server: usize) -> Vec<Waiter> {
 }
 
 /// Polls until there is no leak. Returns the leak that remains after `limit`, if any.
-fn leak_after<T>(limit: Duration, leak: impl Fn() -> Option<T>) -> Option<T> {
+fn remaining_leak<T>(limit: Duration, leak: impl Fn() -> Option<T>) -> Option<T> {
     let begin = Instant::now();
     loop {
         let leak = leak()?;

@@ -202,8 +202,7 @@ pub struct Setup {
     pub ends: Vec<ClientEnd>,
     /// This server's index in `ends`.
     pub me: usize,
-    /// The server's stable storage, with the data that earlier incarnations
-    /// saved.
+    /// The server's stable storage, with the data that earlier incarnations saved.
     pub persister: Arc<Persister>,
     /// The number of starts of this server, including this start: 1, 2, ...
     pub incarnation: u64,

@@ -1,8 +1,8 @@
-//! Calls the optional methods of a server. Code that is older than such a method may have its own
-//! method of that name, with a different signature, and must still compile.
+//! Calls a server's optional methods, such as `describe`. Student code that predates such a method
+//! may use the same name with a different signature, and must still compile.
 //!
-//! Two rules of Rust make this work. A type's own method takes precedence over that of a trait.
-//! And a call on a value prefers a method with `self`, if its bounds hold, to one with `&self`.
+//! This relies on two rules of method resolution: inherent methods take precedence over trait
+//! methods, and a `self` method whose bounds hold wins over a `&self` one (autoref specialization).
 
 use std::borrow::Borrow;
 use std::sync::Arc;

@@ -45,16 +45,16 @@ static PROCESSES: Shared<ProcessTable> = Shared::new(ProcessTable::new(String::n
 
 struct ProcessTable {
     /// The path of the test, which serves as each child's entry point.
-    test: String,
+    test_path: String,
     /// The children that may still run.
     children: Vec<Arc<Child>>,
-    has_started: bool,
+    has_spawned_child: bool,
     clerk_count: usize,
 }
 
 impl ProcessTable {
-    const fn new(test: String) -> Self {
-        ProcessTable { test, children: Vec::new(), has_started: false, clerk_count: 0 }
+    const fn new(test_path: String) -> Self {
+        ProcessTable { test_path, children: Vec::new(), has_spawned_child: false, clerk_count: 0 }
     }
 }
 
@@ -94,7 +94,7 @@ pub(crate) fn run(test: &str, has_own: bool, context: &Context, body: &dyn Fn(&C
     kill_all();
     PROCESSES.with(|table| *table = ProcessTable::new(test.to_owned()));
     body(context);
-    if !has_own && !PROCESSES.with(|table| table.has_started) {
+    if !has_own && !PROCESSES.with(|table| table.has_spawned_child) {
         needs_threads("it starts no server that can be a process");
     }
 }
@@ -106,7 +106,7 @@ pub(crate) fn require_process(id: usize) {
     }
 }
 
-/// If a child has ended the run, makes the failure name the child's thread and line.
+/// If a child process caused the failure, attributes it to the child's thread and source line.
 pub(crate) fn attribute_failure(run: &mut Run<()>, cause: &Cause) {
     if let Some(ChildDeath(death)) = findings::downcast(cause)
         && let Err(failure) = &mut run.result
@@ -133,7 +133,7 @@ pub(crate) fn pause_only(is_chosen: &dyn Fn(usize) -> bool) -> bool {
 pub(crate) fn live_bytes() -> usize {
     children()
         .iter()
-        .filter_map(|child| child.end().call::<_, usize>(child_main::MEMORY_METHOD, &()))
+        .filter_map(|child| child.client_end().call::<_, usize>(child_main::MEMORY_METHOD, &()))
         .sum()
 }
 

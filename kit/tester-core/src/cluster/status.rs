@@ -14,7 +14,6 @@ pub struct Status {
 }
 
 impl Status {
-    /// Creates the status of `n` servers that have never been started.
     pub(crate) fn new(n: usize) -> Self {
         Status { alive: vec![false; n], connected: vec![false; n], incarnations: vec![0; n] }
     }

@@ -14,7 +14,7 @@ use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::output::Totals;
 
-/// How long a server gets `None` from the servers of other clusters, after the network has closed.
+/// After the network closes, calls to other clusters return `None` for this long.
 const GRACE_PERIOD: Duration = Duration::from_secs(2);
 
 /// The simulated network of a test, with one or several clusters.
@@ -30,16 +30,15 @@ const GRACE_PERIOD: Duration = Duration::from_secs(2);
 pub struct TestNetwork(Arc<SharedNetwork>);
 
 impl TestNetwork {
-    /// Creates a network without servers. The counts of the test include the
-    /// calls and bytes on this network.
+    /// Creates a network without servers. Its calls and bytes count in the test's statistics.
     pub fn new(context: &Context, net: Net) -> Self {
         let network = Network::new();
         network.set_reliable(net != Net::Unreliable);
         if net == Net::Unreliable {
-            context.coverage().record_lossy();
+            context.coverage().record_lossy_network();
         }
         let edits = RunOptions::edits();
-        network.limit_calls(edits.calls.unwrap_or(u64::MAX));
+        network.limit_calls(edits.max_calls.unwrap_or(u64::MAX));
         if edits.is_lossless {
             network.set_loss(0);
         }
@@ -51,7 +50,7 @@ impl TestNetwork {
         if let Some(faults) = context.faults() {
             faults.attach(&network);
         }
-        if let Some(inbox) = context.inbox().with(Option::take) {
+        if let Some(inbox) = context.interceptor().with(Option::take) {
             network.deliver_manually(inbox);
         }
         let counted = network.clone();
@@ -62,7 +61,7 @@ impl TestNetwork {
         });
         let shared = Arc::new(SharedNetwork {
             network,
-            peers: Shared::default(),
+            peers_by_id: Shared::default(),
             is_closed: AtomicBool::new(false),
             context: context.clone(),
         });
@@ -97,7 +96,7 @@ impl TestNetwork {
 
     /// Allocates consecutive ids for the servers of a cluster, and returns the first id.
     pub(crate) fn allocate_ids(&self, names: &[Name]) -> usize {
-        self.0.peers.with(|peers| {
+        self.0.peers_by_id.with(|peers| {
             let first = peers.len();
             peers.resize(first + names.len(), names.into());
             first
@@ -111,11 +110,10 @@ impl TestNetwork {
     }
 }
 
-/// The state that all clones of a test network share.
 struct SharedNetwork {
     network: Network,
     /// For each server id, the names of the servers of its cluster.
-    peers: Shared<Vec<Arc<[Name]>>>,
+    peers_by_id: Shared<Vec<Arc<[Name]>>>,
     is_closed: AtomicBool,
     context: Context,
 }
@@ -125,7 +123,7 @@ impl SharedNetwork {
         if self.is_closed.swap(true, Relaxed) {
             return;
         }
-        let peers = self.peers.get();
+        let peers = self.peers_by_id.get();
         let end_of_grace = time::peek() + GRACE_PERIOD;
         self.network.cleanup_except(move |called| {
             let own_cluster = thread::server().and_then(|id| peers.get(id));
@@ -141,8 +139,7 @@ impl fmt::Debug for SharedNetwork {
 }
 
 impl Drop for SharedNetwork {
-    /// Closes the network. Does nothing after a failed simulation, because no
-    /// simulated thread runs again.
+    /// Closes the network, except after a failed simulation, whose threads never run again.
     fn drop(&mut self) {
         if !(labrt::thread::panicking() && labrt::clock() == Clock::Virtual) {
             self.close();

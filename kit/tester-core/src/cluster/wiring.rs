@@ -1,4 +1,4 @@
-//! The client ends that connect the servers of a cluster to each other.
+//! The RPC endpoints ("client ends") that connect a cluster's servers to each other.
 //!
 //! Every ordered pair of servers has its own end. When a server restarts, it
 //! gets new ends under new random names. The old ends no longer work, so no
@@ -46,23 +46,19 @@ pub(crate) fn fresh_ends(network: &Network, servers: &[Name]) -> (Vec<Name>, Vec
 pub struct Wiring {
     network: Network,
     servers: Vec<Name>,
-    /// The id of server 0 in log, trace and reports. Ids are unique within the
-    /// test network.
+    /// The id of server 0 in logs, traces and reports. Ids are unique within the test network.
     first_id: usize,
-    /// `names[i][j]` is the name of the end from server `i` to server `j`, and whether this
-    /// end is enabled. `names[i]` is empty before server `i` first starts.
-    names: Shared<Vec<Vec<(Name, bool)>>>,
+    /// At `[i][j]`: the name of the end from server `i` to server `j`, and whether it is enabled.
+    /// Row `i` is empty until server `i` first starts.
+    ends: Shared<Vec<Vec<(Name, bool)>>>,
 }
 
 impl Wiring {
-    /// Creates a wiring for these servers, without any ends. `first_id` is the id
-    /// of server 0.
     pub(crate) fn new(network: Network, servers: Vec<Name>, first_id: usize) -> Self {
-        let names = Shared::new(vec![Vec::new(); servers.len()]);
-        Wiring { network, servers, first_id, names }
+        let ends = Shared::new(vec![Vec::new(); servers.len()]);
+        Wiring { network, servers, first_id, ends }
     }
 
-    /// Returns the id of server `i` in log, trace and reports.
     pub(crate) fn server_id(&self, i: usize) -> usize {
         self.first_id + i
     }
@@ -73,10 +69,10 @@ impl Wiring {
     }
 
     /// Replaces the ends of server `i` with new, disabled ends.
-    pub(crate) fn renew(&self, i: usize) -> Vec<ClientEnd> {
+    pub(crate) fn replace_ends(&self, i: usize) -> Vec<ClientEnd> {
         let (fresh, ends) = fresh_ends(&self.network, &self.servers);
         let fresh = fresh.into_iter().map(|name| (name, false)).collect();
-        for (old, _) in self.names.with(|names| std::mem::replace(&mut names[i], fresh)) {
+        for (old, _) in self.ends.with(|names| std::mem::replace(&mut names[i], fresh)) {
             self.network.delete_end(old);
         }
         ends
@@ -84,7 +80,7 @@ impl Wiring {
 
     /// Enables or disables calls from server `i` to server `j`.
     pub(crate) fn enable(&self, i: usize, j: usize, enabled: bool) {
-        let name = self.names.with(|names| {
+        let name = self.ends.with(|names| {
             let (name, is_enabled) = names[i].get_mut(j)?;
             *is_enabled = enabled;
             Some(name.clone())
@@ -94,13 +90,11 @@ impl Wiring {
         }
     }
 
-    /// Returns whether the calls from server `i` to server `j` are enabled.
-    pub(crate) fn reaches(&self, i: usize, j: usize) -> bool {
-        self.names.with(|names| names[i].get(j).is_some_and(|&(_, is_enabled)| is_enabled))
+    pub(crate) fn is_enabled(&self, i: usize, j: usize) -> bool {
+        self.ends.with(|names| names[i].get(j).is_some_and(|&(_, is_enabled)| is_enabled))
     }
 
-    /// Enables or disables calls between two servers in both directions.
-    pub(crate) fn enable_both(&self, i: usize, j: usize, enabled: bool) {
+    pub(crate) fn enable_both_ways(&self, i: usize, j: usize, enabled: bool) {
         self.enable(i, j, enabled);
         if i != j {
             self.enable(j, i, enabled);
@@ -111,7 +105,7 @@ impl Wiring {
     /// each other. Adds this to the fault log of the test.
     pub fn partition(&self, context: &Context, groups: &[&[usize]]) {
         context.log_incident(Incident::partition(groups));
-        context.coverage().fault(Kind::Partition, groups.len() > 1);
+        context.coverage().record_fault(Kind::Partition, groups.len() > 1);
         let name = |&i: &usize| format!("S{}", self.server_id(i));
         let names = |group: &&[usize]| group.iter().map(name).collect::<Vec<_>>().join(" ");
         let parts: Vec<String> = groups.iter().map(names).collect();
@@ -129,7 +123,7 @@ impl Wiring {
         for i in 0..n {
             for j in i..n {
                 let together = group_of(i).is_some() && group_of(i) == group_of(j);
-                self.enable_both(i, j, together);
+                self.enable_both_ways(i, j, together);
             }
         }
     }

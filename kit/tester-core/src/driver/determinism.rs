@@ -21,12 +21,11 @@ pub(crate) fn runs_match(one: &Outcome, other: &Outcome) -> bool {
     one.run.stats.hash == other.run.stats.hash && one.run.result == other.run.result
 }
 
-/// The hint for a seed whose runs differ.
 pub(crate) const HINT: &str = "look for a static, or a real lock, clock, generator or hash map\n\
     initialize a lazy static, even one of a different crate, before the run";
 
-/// Returns the failure of a seed whose first two runs differ. Only the later runs have events.
-pub(crate) fn failure(
+/// Builds the failure for a seed whose first two runs differ. Only the later runs record events.
+pub(crate) fn diagnose_mismatch(
     first: &Outcome,
     second: &Outcome,
     [third, fourth]: &[Outcome; 2],
@@ -45,7 +44,6 @@ pub(crate) fn failure(
     }
 }
 
-/// Returns a failure that describes how two runs differ.
 fn mismatch_failure(one: &Outcome, other: &Outcome, explanation: &str) -> Failure {
     let mut message = "two runs of one seed differ:\n".to_owned();
     for (name, outcome) in [("first", one), ("second", other)] {
@@ -67,8 +65,7 @@ fn mismatch_failure(one: &Outcome, other: &Outcome, explanation: &str) -> Failur
     }
 }
 
-/// Describes the first event in which two runs differ, and the equal events
-/// before it.
+/// Describes the first event in which two runs differ, and the events leading up to it.
 fn first_difference(one: &[Event], other: &[Event]) -> String {
     let equal = one.iter().zip(other).take_while(|(one, other)| one.same(other)).count();
     if equal == one.len() && equal == other.len() {
@@ -125,7 +122,7 @@ mod tests {
         other.run.stats.hash = 5;
         assert!(!runs_match(&one, &other));
         for (later, reason) in [(&other, "only the first run differs"), (&one, "intermittent")] {
-            let message = failure(&one, &other, &[later.clone(), later.clone()]).message;
+            let message = diagnose_mismatch(&one, &other, &[later.clone(), later.clone()]).message;
             assert!(message.contains("second hash=0x0000000000000005"), "{message}");
             assert!(message.contains(reason), "{message}");
         }

@@ -1,4 +1,4 @@
-//! Runs the trials of systematic fault injection: single faults, then late copies, then pairs.
+//! Reruns a passing test with injected faults: single ones, then duplicated requests, then pairs.
 
 use labrt::{Clock, Generator};
 
@@ -12,7 +12,7 @@ use crate::run::output::Warning;
 const PAIR_BUDGET_DIVISOR: u64 = 5;
 
 /// The minimum for each first fault, because listing its second faults costs a run.
-const MIN_SECOND_FAULTS: u64 = 8;
+const MIN_PAIRS_PER_FAULT: u64 = 8;
 
 /// Injects faults after a seed's first run has passed. `run` executes one trial.
 ///
@@ -24,25 +24,25 @@ const MIN_SECOND_FAULTS: u64 = 8;
 /// The outcome of the first run that fails.
 pub(crate) fn run_trials(
     baseline: &mut Outcome,
-    run: impl FnMut(Trial) -> Outcome,
+    run_trial: impl FnMut(Trial) -> Outcome,
 ) -> Result<Option<String>, Box<Outcome>> {
-    if !baseline.trial.has_all_faults() {
+    if !baseline.trial.injected_all_faults() {
         return Ok(Some("this run has no injection point for a fault of LAB_EDITS".to_owned()));
     }
-    let Some(runs) = baseline.trial.runs else { return Ok(None) };
+    let Some(runs) = baseline.trial.run_budget else { return Ok(None) };
     if baseline.options.config.clock == Clock::Real {
         return Ok(Some("one run without faults: injection needs the virtual clock".to_owned()));
     }
-    if !baseline.trial.lists_points {
+    if !baseline.trial.collects_candidates {
         return Ok(Some("only the run of LAB_EDITS, and no other injection point".to_owned()));
     }
     let rng = Generator::from_seed(baseline.options.config.seed);
-    FaultSearch { baseline, run, rng, runs_left: runs }.run_all().map(Some)
+    FaultSearch { baseline, run_trial, rng, runs_left: runs }.run_all().map(Some)
 }
 
 struct FaultSearch<'a, R> {
     baseline: &'a mut Outcome,
-    run: R,
+    run_trial: R,
     rng: Generator,
     runs_left: u64,
 }
@@ -50,7 +50,7 @@ struct FaultSearch<'a, R> {
 impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
     fn run_all(mut self) -> Result<String, Box<Outcome>> {
         let candidates = &self.baseline.trial.candidates;
-        let (singles, needed) = candidates.coverage_first(&mut self.rng);
+        let (singles, needed) = candidates.ordered_for_coverage(&mut self.rng);
         let copies = candidates.late_copies();
         let all = singles.len() as u64;
         let max_runs = match RunOptions::trial_budget() {
@@ -81,9 +81,10 @@ impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
             if self.runs_left < 2 {
                 break;
             }
-            let second_faults = self.try_one(vec![single], true)?.candidates.ordered(&mut self.rng);
+            let second_faults =
+                self.try_one(vec![single], true)?.candidates.in_trial_order(&mut self.rng);
             let share = self.runs_left.div_ceil((singles.len() - done) as u64);
-            pairs += self.try_each(&[single], &second_faults, share.max(MIN_SECOND_FAULTS))?;
+            pairs += self.try_each(&[single], &second_faults, share.max(MIN_PAIRS_PER_FAULT))?;
         }
         let [passed, all, pairs, late] = [passed, all, pairs, late].map(with_commas);
         Ok(format!(
@@ -103,7 +104,7 @@ impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
         let mut passed = 0;
         for (&fault, _) in faults.iter().zip(0..max_runs.min(self.runs_left)) {
             let trial = self.try_one([before, &[fault]].concat(), false)?;
-            passed += u64::from(trial.has_all_faults());
+            passed += u64::from(trial.injected_all_faults());
         }
         Ok(passed)
     }
@@ -111,19 +112,20 @@ impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
     fn try_one(
         &mut self,
         faults: Vec<Injection>,
-        lists_points: bool,
+        collects_candidates: bool,
     ) -> Result<Trial, Box<Outcome>> {
         self.runs_left -= 1;
         let has_leaked =
             self.baseline.warnings.iter().any(|it| it.subject == Warning::LEAK_SUBJECT);
-        let outcome = (self.run)(Trial { faults, lists_points, has_leaked, ..Trial::default() });
+        let outcome =
+            (self.run_trial)(Trial { faults, collects_candidates, has_leaked, ..Trial::default() });
         if outcome.failure().is_some() {
             return Err(Box::new(outcome));
         }
         self.baseline.run.stats.cpu += outcome.run.stats.cpu;
         warnings::merge(&mut self.baseline.warnings, &outcome.warnings);
-        self.baseline.unknown += outcome.unknown;
-        crate::faults::coverage::merge(&mut self.baseline.covered, &outcome.covered);
+        self.baseline.inconclusive_checks += outcome.inconclusive_checks;
+        crate::faults::coverage::merge(&mut self.baseline.coverage, &outcome.coverage);
         Ok(outcome.trial)
     }
 }

@@ -1,9 +1,8 @@
-//! Iterates over the scenarios of a test. Each gets its own run, until one fails.
+//! Iterates over a test's scripted scenarios. Each gets its own run, until one fails.
 
 use crate::run::locks::Shared;
 
 pub(crate) struct ScenarioQueue {
-    /// For each scenario, the seed that it prescribes.
     seeds: Vec<Option<u64>>,
     current: Shared<usize>,
 }

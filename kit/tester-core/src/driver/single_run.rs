@@ -24,7 +24,6 @@ use crate::run::sampler::StateForm;
 use crate::run::test_name::TestName;
 use crate::run::{findings, post_run};
 
-/// A test: its name, its body and its progress.
 #[derive(Clone)]
 pub(crate) struct Test {
     pub(crate) name: TestName,
@@ -33,12 +32,10 @@ pub(crate) struct Test {
     pub(crate) has_own_processes: bool,
     /// Whether its simulated processes use real files; see [`programs`].
     pub(crate) uses_real_files: bool,
-    /// Whether the test runs while no other one does.
-    pub(crate) is_alone: bool,
+    pub(crate) is_serial: bool,
     pub(crate) progress: Progress,
     /// This run's part in systematic fault injection.
     pub(crate) trial: Trial,
-    /// The scenarios that the body plays.
     pub(crate) scenarios: Option<Arc<ScenarioQueue>>,
 }
 
@@ -49,24 +46,23 @@ impl Test {
             body,
             has_own_processes: false,
             uses_real_files: false,
-            is_alone: false,
+            is_serial: false,
             progress: Progress::default(),
-            trial: Trial::first(),
+            trial: Trial::baseline(),
             scenarios: None,
         }
     }
 
     /// Returns whether each run takes place in a child process. The seeds of a batch must not
     /// share statics, or the descriptors that crashed processes leave open.
-    pub(super) fn needs_child(&self) -> bool {
+    pub(super) fn needs_subprocess(&self) -> bool {
         self.uses_real_files
             && !child_run::is_child()
-            && (RunOptions::from_env().runs > 1 || filter_hint::selects_several())
+            && (RunOptions::from_env().runs > 1 || filter_hint::runs_multiple_tests())
     }
 }
 
-/// Reports a run that cannot end, for example because a thread is stuck. The
-/// process ends after the report.
+/// Reports a run that cannot finish, such as one with a stuck thread. The process then exits.
 pub(crate) type StuckReporter = Box<dyn FnOnce(Outcome) + Send>;
 
 /// Runs a test once. With `LAB_CHECK`, reruns it silently and compares the two runs. Replays a
@@ -78,8 +74,8 @@ pub(crate) fn run_and_explain(
     on_stuck: StuckReporter,
 ) -> Outcome {
     let is_virtual = options.config.clock == Clock::Virtual;
-    let _level = is_virtual.then(|| logging::LEVEL_LOCK.share_fair());
-    let needs_child = test.needs_child();
+    let _level = is_virtual.then(|| logging::LEVEL_LOCK.lock_shared_fair());
+    let needs_child = test.needs_subprocess();
     let mut outcome = if needs_child {
         child_run::run_test(&test.name, options)
     } else {
@@ -89,12 +85,11 @@ pub(crate) fn run_and_explain(
         let again = |options| run_once(test, options, Arc::default(), None, None);
         let second = again(options);
         if !determinism::runs_match(&outcome, &second) {
-            // Run the test twice more, and keep the events. The first two runs did not keep
-            // them, because events need much memory.
+            // Run twice more and record the events, which normally take too much memory to keep.
             let mut options = options.clone();
             options.config.keep_events = true;
             let later = [(); 2].map(|()| again(&options));
-            outcome.run.result = Err(determinism::failure(&outcome, &second, &later));
+            outcome.run.result = Err(determinism::diagnose_mismatch(&outcome, &second, &later));
             outcome.finding = Finding::new(FailureKind::NotDeterministic).hint(determinism::HINT);
             outcome.finding.shared_static =
                 test.uses_real_files.then(slips::changing_static).flatten();
@@ -103,12 +98,13 @@ pub(crate) fn run_and_explain(
     let needs_replay =
         outcome.failure().is_some() && is_virtual && RunOptions::edits().stop.is_none();
     if !child_run::is_child() {
-        outcome.is_held =
-            needs_replay && failure_groups::can_defer(&outcome) && filter_hint::selects_several();
-        outcome.repeats = failure_groups::add(&outcome);
+        outcome.is_deferred = needs_replay
+            && failure_groups::can_defer(&outcome)
+            && filter_hint::runs_multiple_tests();
+        outcome.duplicate_note = failure_groups::add(&outcome);
     }
-    if needs_replay && outcome.repeats.is_none() && !needs_child {
-        trace_summary::add(test, &mut outcome);
+    if needs_replay && outcome.duplicate_note.is_none() && !needs_child {
+        trace_summary::add_to_outcome(test, &mut outcome);
     }
     outcome
 }
@@ -116,8 +112,7 @@ pub(crate) fn run_and_explain(
 /// The recording settings for a replay of an earlier run.
 pub(crate) struct Replay {
     pub(crate) recorder: Recorder,
-    /// The time window in which the recorder also gets server states.
-    pub(crate) states: Option<Window>,
+    pub(crate) state_window: Option<Window>,
     /// Recorded messages are truncated until this many bytes have been sent.
     pub(crate) truncated_bytes: u64,
 }
@@ -135,10 +130,10 @@ pub(crate) fn run_once(
         context.on_leak().with(|on_leak| *on_leak = OnLeak::Warn);
     }
     if test.name.is_course_test() {
-        context.checks().be_lenient();
+        context.checks().downgrade_to_warnings();
         // A run with `LAB_EDITS` also replays a failure.
         if replay.is_none() && RunOptions::edits().text.is_empty() {
-            context.checks().defer_replicas();
+            context.checks().defer_replica_check();
         }
     }
     let body = simulated_body(test, options.config.seed, &context);
@@ -147,7 +142,7 @@ pub(crate) fn run_once(
     if uses_real_files {
         programs::isolate_temp_dir();
     }
-    if test.is_alone {
+    if test.is_serial {
         memory::begin();
     }
     let is_replay = replay.is_some();
@@ -167,8 +162,7 @@ pub(crate) fn run_once(
         }
     };
     let (run, cause) = if is_real {
-        // The bundle needs backtraces. This run must record them now, because a
-        // real-time run cannot be repeated.
+        // Capture the bundle's backtraces now, because a real-time run cannot be replayed.
         let backtrace = options.config.backtrace || options.bundle.is_some();
         let config = Config { backtrace, ..options.config.clone() };
         let (mut run, cause) = watchdog::run(move || limits.limit(), &config, body);
@@ -189,7 +183,7 @@ pub(crate) fn run_once(
             labrt::trace::keep_brief(truncated_bytes);
             body();
         };
-        let recorder = replay.map(|Replay { recorder, states, .. }| match states {
+        let recorder = replay.map(|Replay { recorder, state_window, .. }| match state_window {
             Some(window) => server_states::recorder(limits, window, recorder),
             None => recorder,
         });
@@ -215,7 +209,7 @@ fn simulated_body(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + 
         (context.clone(), test.clone());
     move || {
         labrt::preemption::skip_reads();
-        labrt::fork::set(&RunOptions::edits().forks);
+        labrt::fork::set(&RunOptions::edits().reseed_points);
         context.trial().with(|in_run| *in_run = trial);
         progress.track_run(seed, &context);
         context.begin();
@@ -224,7 +218,7 @@ fn simulated_body(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + 
             false => body(&context),
         }
         context.check();
-        let taken = context.body_returned();
+        let taken = context.finish_body();
         let limit = context.limit();
         crate::ensure!(
             taken <= limit,
@@ -233,7 +227,7 @@ fn simulated_body(test: &Test, seed: u64, context: &Context) -> impl FnOnce() + 
             limit.as_secs()
         );
         context.drop_faults();
-        context.finish();
+        context.run_final_actions();
         context.check();
     }
 }
@@ -262,21 +256,21 @@ fn collect_outcome(
     if RunOptions::edits().is_stuck_without_peers(context) {
         run.result = Ok(());
     }
-    let mut unknown = 0;
-    // A leak must not hide a wrong history.
+    let mut inconclusive_checks = 0;
+    // A leak must not hide a linearizability violation.
     let has_leaked = finding.as_ref().is_some_and(|it| it.kind == FailureKind::OutlivesKill);
     // A trace summary needs only the steps, and checking a history can be slow.
     if (run.result.is_ok() || has_leaked) && (keeps_files || !is_replay) {
         let check_finding;
-        (unknown, check_finding) =
+        (inconclusive_checks, check_finding) =
             post_run::run_all(context.take_checks(), &mut run, |line| context.print(line));
         finding = check_finding.or(finding);
     }
     let mut finding = finding.unwrap_or_default();
     finding.causes = context.causes();
-    // The report of a leak names its rule itself.
+    // A leak report already cites its own rule.
     if finding.kind != FailureKind::OutlivesKill {
-        finding.rules = context.rules();
+        finding.rules = context.cited_rules();
     }
     let (breach, breach_lines) = context.checks().violation().unzip();
     finding.breach = breach;
@@ -309,12 +303,12 @@ fn collect_outcome(
     }
     let end = (options.config.clock == Clock::Virtual).then_some(run.stats.lab_time);
     let descriptions = if failed { context.descriptions(end) } else { Vec::new() };
-    let (details, descriptions): (Vec<_>, _) =
+    let (state_details, descriptions): (Vec<_>, _) =
         descriptions.into_iter().partition(|it| it.is_detail);
-    let [details, descriptions] =
-        [details, descriptions].map(|all| all.into_iter().map(|it| it.text).collect());
+    let [state_details, descriptions] =
+        [state_details, descriptions].map(|all| all.into_iter().map(|it| it.text).collect());
     let attachments = context.take_attachments();
-    let attachments = if keeps_files && (failed || RunOptions::records_all()) {
+    let attachments = if keeps_files && (failed || RunOptions::bundles_passing_runs()) {
         let files = attachments.into_iter().map(|(name, contents)| (name, contents()));
         files.filter(|(_, contents)| !contents.is_empty()).collect()
     } else {
@@ -325,44 +319,44 @@ fn collect_outcome(
     } else {
         Vec::new()
     };
-    let offer = context
+    let view_hint = context
         .checks()
         .view_hint()
-        .filter(|_| context.sampler().panic_of(StateForm::View).is_none());
-    finding.lacks_view = failed && offer.is_some();
+        .filter(|_| context.sampler().first_panic(StateForm::View).is_none());
+    finding.lacks_view = failed && view_hint.is_some();
     // State views reveal wrong steps, not missing ones.
-    let offer = offer.filter(|_| !story::Progress::explains(&finding));
+    let view_hint = view_hint.filter(|_| !story::Progress::explains(&finding));
     let mut outcome = Outcome {
         test,
         options,
         finding,
-        breach: breach_lines.unwrap_or_default(),
-        offer,
-        has_search: context.suggests_search(),
+        violation_lines: breach_lines.unwrap_or_default(),
+        view_hint,
+        supports_lab_search: context.suggests_search(),
         is_outside_course: context.is_outside_course(),
         is_in_extra_lab: context.is_in_extra_lab(),
         totals: context.totals(),
         ops: context.ops(),
-        faults: context.incidents().with(|all| fault_log::count_faults(all)),
-        unknown,
+        fault_count: context.incidents().with(|all| fault_log::count_faults(all)),
+        inconclusive_checks,
         warnings: context.warnings(),
-        changing_line: context.log_side_effect(),
-        demands: context.requirements().into_iter().map(str::to_owned).collect(),
-        repeats: None,
-        is_held: false,
-        covered: context.coverage().get(),
+        log_side_effect: context.log_side_effect(),
+        extra_requirements: context.requirements().into_iter().map(str::to_owned).collect(),
+        duplicate_note: None,
+        is_deferred: false,
+        coverage: context.coverage().get(),
         trial: context.trial().with(std::mem::take),
-        swept,
-        replay_explains: failed && context.replay_explains(),
-        taken: context.body_time(),
+        injected_faults: swept,
+        wants_replay: failed && context.wants_replay(),
+        body_time: context.body_time(),
         passed_line: context.passed_line(context.body_time().unwrap_or(run.stats.lab_time)),
         descriptions,
-        details,
-        story: None,
-        matches: Vec::new(),
+        state_details,
+        trace_summary: None,
+        grep_matches: Vec::new(),
         suggested_search: None,
-        files: Vec::new(),
-        has_states: false,
+        source_files: Vec::new(),
+        can_read_states: false,
         attachments,
         log: logging::take_lines(),
         run,
@@ -377,7 +371,7 @@ fn add_hints(context: &Context, finding: &mut Finding, waits: Vec<String>) {
     if finding.kind == FailureKind::OutlivesKill {
         return;
     }
-    // The step that has broken a rule says more than a list of possible causes.
+    // An invariant violation is more informative than a list of possible causes.
     if finding.breach.is_some() {
         finding.hints.clear();
     }
@@ -405,7 +399,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn earlier_failure_counts() {
+    fn earliest_failure_wins() {
         let failure = |message: &str, seconds| Failure {
             message: message.to_owned(),
             location: None,

@@ -27,7 +27,7 @@ use crate::run::{console, early_exit};
 const STATE_BUDGET_BYTES: usize = 16 << 20;
 
 /// A no-progress report mostly needs the last messages, so those before this tail are truncated.
-const FULL_TAIL_BYTES: u64 = 4 << 20;
+const UNTRUNCATED_TAIL_BYTES: u64 = 4 << 20;
 
 /// The steps of a longer run would need too much memory, so its calls are only counted.
 const MAX_STORED_RPCS: u64 = 300_000;
@@ -36,14 +36,21 @@ const NONDETERMINISM_NOTE: &str =
     "no steps to show: the seed gives a different run; try LAB_CHECK=1";
 const SIDE_EFFECT_NOTE: &str =
     "no states to show, because `describe` or `is_leader` has side effects: make it read-only";
-const UNNUMBERED_NOTE: &str =
+const NO_STEP_NUMBERS_NOTE: &str =
     "note: these steps have no numbers, because the report has read fewer states in this range";
 
 /// Returns the part of a failed run whose states matter.
-pub(crate) fn window(failed: &Outcome, budget: usize) -> Window {
-    let from = RunOptions::edits().states.unwrap_or_default();
+pub(crate) fn state_window(failed: &Outcome, budget_bytes: usize) -> Window {
+    let from = RunOptions::edits().record_states_from.unwrap_or_default();
     let until = Duration::from_nanos(end_nanos(failed));
-    Window { from, until, budget, follows_roles: false, has_leaders: false, coverage: None }
+    Window {
+        from,
+        until,
+        budget_bytes,
+        reads_on_role_change: false,
+        records_leaders: false,
+        coverage: None,
+    }
 }
 
 fn end_nanos(failed: &Outcome) -> u64 {
@@ -52,30 +59,29 @@ fn end_nanos(failed: &Outcome) -> u64 {
 }
 
 /// Replays a run that failed in virtual time, and adds its trace summary and fuller explanations.
-pub(crate) fn add(test: &Test, failed: &mut Outcome) {
+pub(crate) fn add_to_outcome(test: &Test, failed: &mut Outcome) {
     use FailureKind::{NotDeterministic, NotRun, Todo};
     test.progress.mark_failed();
     // If the test has a custom report, only a bundle needs the steps.
-    let needs_steps = failed.story.is_none() || failed.options.bundle.is_some();
+    let needs_steps = failed.trace_summary.is_none() || failed.options.bundle.is_some();
     let has_steps = RunOptions::summaries_enabled() && failed.totals.is_some() && needs_steps;
     let summarize = has_steps && !matches!(failed.finding.kind, Todo | NotRun | NotDeterministic);
-    if !summarize && !failed.replay_explains && RunOptions::query().is_none() {
+    if !summarize && !failed.wants_replay && RunOptions::query().is_none() {
         return;
     }
     let _guard = RECORDING_LOCK.lock();
     replay(test, failed, summarize);
 }
 
-/// Replays a passing run if the user searches its steps.
-pub(super) fn search_passed(test: &Test, passed: &mut Outcome) {
-    let can_repeat = passed.options.config.clock == labrt::Clock::Virtual && !test.needs_child();
+pub(super) fn search_passing_run(test: &Test, passed: &mut Outcome) {
+    let can_repeat =
+        passed.options.config.clock == labrt::Clock::Virtual && !test.needs_subprocess();
     if RunOptions::query().is_some() && passed.failure().is_none() && can_repeat {
         let _guard = RECORDING_LOCK.lock();
         replay(&Test { trial: passed.trial.for_replay(), ..test.clone() }, passed, false);
     }
 }
 
-/// Adds the test's custom failure report, if it has one.
 pub(super) fn add_custom_report(context: &Context, outcome: &mut Outcome) {
     let reporter = context.reporter().with(Option::take);
     let is_wanted = outcome.finding.kind != FailureKind::Todo && RunOptions::edits().stop.is_none();
@@ -88,54 +94,56 @@ pub(super) fn add_custom_report(context: &Context, outcome: &mut Outcome) {
             lines: vec![format!("no further details: {why}")],
             ..Account::default()
         });
-    // The line of a check says nothing about the code under test.
+    // The location of a failed check says nothing about the code under test.
     failure.location.take_if(|_| outcome.finding.check.is_some());
-    outcome.finding.breach = account.breach(failure.time.as_nanos() as u64);
+    outcome.finding.breach = account.to_violation(failure.time.as_nanos() as u64);
     let indent = if account.rule.is_some() { "  " } else { "" };
     if let Some(rule) = &account.rule {
-        outcome.breach.push(handbook::broken_sentence(rule, account.sentence));
+        outcome.violation_lines.push(handbook::broken_sentence(rule, account.sentence));
     }
     outcome.finding.needs_linux = account.needs_linux;
     outcome.suggested_search = account.search;
     // The custom report already lists the relevant faults.
-    outcome.demands.clear();
-    outcome.breach.extend(account.fact.iter().map(|line| format!("{indent}{line}")));
+    outcome.extra_requirements.clear();
+    outcome.violation_lines.extend(account.fact.iter().map(|line| format!("{indent}{line}")));
     let mut story = Story::default();
     story.end = failure.time.as_nanos() as u64;
     story.account = account.lines;
-    outcome.story = Some(Arc::new(Told::of_account(story, Steps::default())));
+    outcome.trace_summary = Some(Arc::new(Told::of_account(story, Steps::default())));
 }
 
 fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
-    let has_leaders = !Progress::explains(&failed.finding);
+    let records_leaders = !Progress::explains(&failed.finding);
     let coverage = RunOptions::query().map(|query| Arc::new(Coverage::new(query.nanos())));
-    for states in
-        [Some(Window { has_leaders, coverage, ..window(failed, STATE_BUDGET_BYTES) }), None]
-    {
+    for states in [
+        Some(Window { records_leaders, coverage, ..state_window(failed, STATE_BUDGET_BYTES) }),
+        None,
+    ] {
         let (again, mut consumers) = replay_once(test, failed, states.clone());
         if again.run.stats.hash != failed.run.stats.hash {
             continue;
         }
-        failed.offer.clone_from(&again.offer);
+        failed.view_hint.clone_from(&again.view_hint);
         warnings::merge(&mut failed.warnings, &again.warnings);
         if failed.finding.breach.is_none() && again.finding.breach.is_some() {
             // Only the replay compared the replicas. The summary must end where they diverge.
             failed.finding.breach = again.finding.breach;
             failed.finding.hints = again.finding.hints;
-            failed.breach = again.breach;
+            failed.violation_lines = again.violation_lines;
             return replay(test, failed, summarize);
         }
-        if again.failure() == failed.failure() && failed.replay_explains {
+        if again.failure() == failed.failure() && failed.wants_replay {
             failed.run.notes = again.run.notes;
             failed.finding = again.finding;
-            failed.breach = again.breach;
+            failed.violation_lines = again.violation_lines;
         }
         if let Some(search) = consumers.search.take() {
-            failed.matches = search::deliver(finish_search(test, failed, search, states.as_ref()));
+            failed.grep_matches =
+                search::export_matches(finish_search(test, failed, search, states.as_ref()));
         }
         if summarize && (consumers.steps.is_some() || consumers.progress.is_some()) {
-            failed.files.clone_from(&consumers.files);
-            let mut summary = match &failed.story {
+            failed.source_files.clone_from(&consumers.state_files);
+            let mut summary = match &failed.trace_summary {
                 Some(own) => {
                     Told::of_account(own.story.clone(), consumers.steps.unwrap_or_default())
                 }
@@ -156,9 +164,9 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
                 );
                 failed.finding.hints.insert(0, hint);
             }
-            failed.story = Some(Arc::new(summary));
+            failed.trace_summary = Some(Arc::new(summary));
         }
-        failed.has_states = states.is_some();
+        failed.can_read_states = states.is_some();
         failed.descriptions.extend(states.is_none().then(|| SIDE_EFFECT_NOTE.to_owned()));
         return;
     }
@@ -178,17 +186,17 @@ fn finish_search(
         matches.notes.push(SIDE_EFFECT_NOTE.to_owned());
         return matches;
     };
-    matches.notes = coverage.notes();
-    if let Some(focused) = coverage.focused(end_nanos(failed)).map(Arc::new) {
+    matches.notes = coverage.missed_state_notes();
+    if let Some(focused) = coverage.for_focused_replay(end_nanos(failed)).map(Arc::new) {
         let window = Window { coverage: Some(Arc::clone(&focused)), ..*window };
         let (again, consumers) = replay_once(test, failed, Some(window));
         if let Some(search) = consumers.search
             && again.run.stats.hash == failed.run.stats.hash
         {
             matches = search.into_matches(false);
-            matches.notes = focused.notes();
+            matches.notes = focused.missed_state_notes();
             if !matches.first.is_empty() {
-                matches.notes.push(UNNUMBERED_NOTE.to_owned());
+                matches.notes.push(NO_STEP_NUMBERS_NOTE.to_owned());
             }
         }
     }
@@ -201,11 +209,15 @@ fn failure_location(failed: &Outcome) -> Option<String> {
     Some(format!("in thread {} {}", failure.thread, failure_report::location(failed, failure)?))
 }
 
-fn replay_once(test: &Test, failed: &Outcome, states: Option<Window>) -> (Outcome, StepConsumers) {
+fn replay_once(
+    test: &Test,
+    failed: &Outcome,
+    state_window: Option<Window>,
+) -> (Outcome, StepConsumers) {
     let options = RunOptions { verbose: 0, bundle: None, ..failed.options.clone() };
     let consumers = Arc::new(Shared::new(StepConsumers::new(failed)));
     let shared = Arc::clone(&consumers);
-    let needs_resumes = consumers.with(|it| it.measures_speed || !it.threads.is_empty());
+    let needs_resumes = consumers.with(|it| it.measures_speed || !it.traced_threads.is_empty());
     let recorder = Box::new(move |moment: &Moment<'_>| {
         if matches!(moment.origin, Origin::Schedule) && !needs_resumes {
             return;
@@ -226,27 +238,27 @@ fn replay_once(test: &Test, failed: &Outcome, states: Option<Window>) -> (Outcom
     });
     let is_brief = Progress::explains(&failed.finding) && RunOptions::query().is_none();
     let totals = failed.totals.filter(|_| is_brief);
-    let truncated_bytes = totals.map_or(0, |totals| totals.bytes.saturating_sub(FULL_TAIL_BYTES));
-    let replay = Replay { recorder, states, truncated_bytes };
+    let truncated_bytes =
+        totals.map_or(0, |totals| totals.bytes.saturating_sub(UNTRUNCATED_TAIL_BYTES));
+    let replay = Replay { recorder, state_window, truncated_bytes };
     let again = run_once(test, &options, Arc::default(), Some(replay), Some(on_stuck));
     (again, consumers.with(std::mem::take))
 }
 
-/// The consumers of a replay's steps.
 #[derive(Default)]
 struct StepConsumers {
     steps: Option<Steps>,
     progress: Option<Progress>,
     search: Option<Search>,
     /// The threads for which every resumption counts as a step.
-    threads: Vec<u64>,
+    traced_threads: Vec<u64>,
     /// The files whose locks guard the states.
-    files: Vec<String>,
+    state_files: Vec<String>,
     sources: SourceFiles,
     /// Whether `progress` needs the resumptions of all threads.
     measures_speed: bool,
     /// Outside the course, the sizes of saved state and snapshots are meaningless.
-    hides_sizes: bool,
+    hides_save_sizes: bool,
 }
 
 impl StepConsumers {
@@ -265,19 +277,19 @@ impl StepConsumers {
                 .map(|it| Search::new(it, end_nanos(failed), |text| with_functions(text, &[]))),
             steps: (has_summary && has_steps)
                 .then(|| Steps::until(end_nanos(failed)).with_details(has_bundle)),
-            threads: if is_counted { Vec::new() } else { failed.finding.threads.clone() },
-            files: Vec::new(),
+            traced_threads: if is_counted { Vec::new() } else { failed.finding.threads.clone() },
+            state_files: Vec::new(),
             sources: SourceFiles::default(),
             measures_speed: progress.as_ref().is_some_and(Progress::is_about_speed),
             progress,
-            hides_sizes: failed.is_outside_course,
+            hides_save_sizes: failed.is_outside_course,
         }
     }
 
     fn consume(&mut self, mut step: Step<'_>) {
         let is_wanted = match step.what {
             What::Resume { .. } => {
-                self.threads.contains(&step.thread) && self.sources.is_user_code(&step)
+                self.traced_threads.contains(&step.thread) && self.sources.is_user_code(&step)
             }
             What::Fault(Fault::Stall { .. }) => self.sources.is_user_code(&step),
             _ => true,
@@ -287,8 +299,8 @@ impl StepConsumers {
         }
         if let (What::State { .. }, Some(site)) = (step.what, step.site) {
             let file = printing::with_slashes(site.file);
-            if !self.files.iter().any(|known| *known == file) {
-                self.files.push(file.into_owned());
+            if !self.state_files.iter().any(|known| *known == file) {
+                self.state_files.push(file.into_owned());
             }
         }
         if let Some(steps) = self.steps.as_mut().filter(|_| is_wanted) {
@@ -310,7 +322,7 @@ impl StepConsumers {
             if matches!(step.what, What::Call { .. }) && !self.sources.is_user_code(&step) {
                 step.site = None;
             }
-            if !(self.hides_sizes && matches!(step.what, What::Save { .. })) {
+            if !(self.hides_save_sizes && matches!(step.what, What::Save { .. })) {
                 progress.take(&step);
             }
         }

@@ -21,8 +21,7 @@ use labrt::{Cause, Config, Failure, Observer, Run};
 use real_crossbeam_channel::{RecvTimeoutError, unbounded};
 use record::{FailureKind, Finding};
 
-/// The time that the watchdog waits after the limit. It is long enough for the
-/// servers to shut down on a slow machine.
+/// Added to the time limit, so that servers can shut down even on a slow machine.
 const GRACE_PERIOD: Duration = Duration::from_secs(30);
 
 /// Like [`labrt::run_with_cause`], but also returns if the run hangs. The test may change its limit
@@ -73,13 +72,13 @@ mod tests {
     use super::*;
     use labrt::Clock;
 
-    fn real() -> Config {
+    fn real_time_config() -> Config {
         Config { clock: Clock::Real, ..Config::default() }
     }
 
     #[test]
     fn run_that_ends_returns_its_result() {
-        assert_eq!(run(|| Duration::from_secs(120), &real(), || ()).0.result, Ok(()));
+        assert_eq!(run(|| Duration::from_secs(120), &real_time_config(), || ()).0.result, Ok(()));
     }
 
     #[test]
@@ -87,7 +86,7 @@ mod tests {
         let (release, hold) = unbounded::<()>();
         let (run, _) = run_within(
             || Duration::from_millis(50),
-            &real(),
+            &real_time_config(),
             move || {
                 let _ = hold.recv();
             },

@@ -17,7 +17,7 @@ pub(super) struct Observation {
     /// The servers that believe that they lead.
     pub(super) leaders: Parties,
     /// The sum of the sizes of the servers' snapshots.
-    pub(super) snapshots: usize,
+    pub(super) snapshot_bytes: usize,
     /// The number of calls of [`Faults::moved`].
     pub(super) transitions: u64,
 }
@@ -25,21 +25,19 @@ pub(super) struct Observation {
 /// Compares successive observations of a cluster.
 #[derive(Default)]
 pub(super) struct ClusterObserver {
-    pub(super) view: Observation,
+    pub(super) latest: Observation,
     past_leaders: Parties,
-    /// The latest server that became a leader.
-    elected: Parties,
+    last_elected: Parties,
     /// The servers that restarted last, and when.
-    restarted: (Parties, Duration),
+    last_restart: (Parties, Duration),
     /// The servers that were cut off, if the latest poll found no change.
-    steady_cut: Option<Parties>,
+    stable_partition: Option<Parties>,
 }
 
 impl ClusterObserver {
-    /// Compares a new view with the one before.
     pub(super) fn update(&mut self, view: Observation, may_crash: bool, faults: &Faults) {
-        let before = std::mem::replace(&mut self.view, view);
-        let note = |name, happened| faults.0.coverage.situation(name, happened);
+        let before = std::mem::replace(&mut self.latest, view);
+        let note = |name, happened| faults.0.coverage.record_situation(name, happened);
         let any = |parties: Parties| parties != Parties::NONE;
         let victims = |kinds: &[Kind]| {
             let chosen = faults.active().map(|a| a.fault).filter(|f| kinds.contains(&f.kind));
@@ -47,17 +45,17 @@ impl ClusterObserver {
         };
         let cut = victims(&[Kind::Partition, Kind::Bridge, Kind::OneWay, Kind::Deaf, Kind::Outage]);
         // Most polls would only record the same situations again.
-        if view == before && self.steady_cut == Some(cut) {
+        if view == before && self.stable_partition == Some(cut) {
             return;
         }
-        self.steady_cut = (view == before).then_some(cut);
+        self.stable_partition = (view == before).then_some(cut);
         let (crashed, count) = (view.down & !before.down, |set: Parties| set.ids().count());
         let has_moved = view.transitions > before.transitions;
         if view.transitions > 0 {
             note("a move during a partition", has_moved && any(cut));
         }
         if may_crash {
-            let (restarted, at) = self.restarted;
+            let (restarted, at) = self.last_restart;
             let recovering =
                 if time::peek() < at + RECOVERY_WINDOW { restarted } else { Parties::NONE };
             note("a crash during a partition", any(crashed) && any(cut));
@@ -74,14 +72,17 @@ impl ClusterObserver {
             note("a leader crashes", any(crashed & before.leaders));
             note("a leader is cut off", any(cut & view.leaders));
             note("two servers believe that they lead", count(view.leaders) > 1);
-            note("a deposed leader leads again", any(elected & self.past_leaders & !self.elected));
+            note(
+                "a deposed leader leads again",
+                any(elected & self.past_leaders & !self.last_elected),
+            );
             let paused = victims(&[Kind::Pause]);
             note(
                 "an election while the leader is paused",
                 any(elected) && any(paused & before.leaders),
             );
-            if view.snapshots > 0 {
-                let is_new = view.snapshots != before.snapshots;
+            if view.snapshot_bytes > 0 {
+                let is_new = view.snapshot_bytes != before.snapshot_bytes;
                 note("a snapshot during an election", is_new && is_electing);
                 note("a crash right after a snapshot", is_new && any(crashed));
             }
@@ -90,13 +91,13 @@ impl ClusterObserver {
             }
         }
         if any(elected) {
-            (self.past_leaders, self.elected) = (self.past_leaders | elected, elected);
+            (self.past_leaders, self.last_elected) = (self.past_leaders | elected, elected);
             faults.0.held.signal(Trigger::Election);
         }
     }
 
     pub(super) fn record_restart(&mut self, server: usize) {
-        self.view.down = self.view.down & !Parties::from(server);
-        self.restarted = (server.into(), time::peek());
+        self.latest.down = self.latest.down & !Parties::from(server);
+        self.last_restart = (server.into(), time::peek());
     }
 }

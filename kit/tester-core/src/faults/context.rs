@@ -23,8 +23,8 @@ impl Context {
         self.extension::<RunFaults>().incidents.with(|incidents| incidents.push(incident));
     }
 
-    /// Runs a step of the test, and returns its result. The page of the history shows
-    /// the step on a lane of this name. A lane has one step at a time.
+    /// Runs a step of the test, and returns its result. The history visualization shows the step in
+    /// the named lane. Steps in one lane must not overlap.
     pub fn step<T>(&self, lane: &str, text: impl Into<String>, run: impl FnOnce() -> T) -> T {
         let text = text.into();
         annotations::note_action(|| text.clone());
@@ -34,8 +34,7 @@ impl Context {
         result
     }
 
-    /// Returns the fault log. The log does not refer to the test. So if an
-    /// object of the test holds the log, there is no reference cycle.
+    /// Returns the fault log. It does not refer to the test, so holding it creates no cycle.
     #[doc(hidden)]
     pub fn incidents(&self) -> Arc<Shared<Vec<Incident>>> {
         Arc::clone(&self.extension::<RunFaults>().incidents)
@@ -58,7 +57,7 @@ impl Context {
 
     /// Records whether a situation occurred. `dstest --coverage` counts the runs in which it did.
     pub fn cover(&self, situation: &'static str, happened: bool) {
-        self.extension::<RunFaults>().coverage.situation(situation, happened);
+        self.extension::<RunFaults>().coverage.record_situation(situation, happened);
     }
 
     pub(crate) fn coverage(&self) -> &Coverage {

@@ -1,4 +1,4 @@
-//! Records which faults and situations occurred in a run, for `dstest --coverage`.
+//! Records which faults and notable cluster states occurred in a run, for `dstest --coverage`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,17 +15,16 @@ pub(crate) struct Coverage(Arc<Shared<CoverageMap>>);
 
 impl Coverage {
     /// Records that this kind of fault is possible, and whether it took effect.
-    pub(crate) fn fault(&self, kind: Kind, happened: bool) {
+    pub(crate) fn record_fault(&self, kind: Kind, happened: bool) {
         self.0.with(|covered| set_flag(&mut covered.faults, kind.name(), happened));
     }
 
-    /// Records that the run uses the course's unreliable network.
-    pub(crate) fn record_lossy(&self) {
-        self.fault(Kind::LostRequests, true);
-        self.fault(Kind::LostReplies, true);
+    pub(crate) fn record_lossy_network(&self) {
+        self.record_fault(Kind::LostRequests, true);
+        self.record_fault(Kind::LostReplies, true);
     }
 
-    pub(crate) fn situation(&self, name: &'static str, happened: bool) {
+    pub(crate) fn record_situation(&self, name: &'static str, happened: bool) {
         self.0.with(|covered| set_flag(&mut covered.situations, name, happened));
     }
 
@@ -34,7 +33,6 @@ impl Coverage {
     }
 }
 
-/// Adds what another run has covered.
 pub(crate) fn merge(covered: &mut CoverageMap, other: &CoverageMap) {
     for (ours, theirs) in
         [&mut covered.faults, &mut covered.situations].into_iter().zip(other.parts())

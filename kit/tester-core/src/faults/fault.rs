@@ -116,29 +116,28 @@ impl fmt::Display for Parties {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
     pub(super) kind: Kind,
-    /// The victims. For a fault of messages: the servers that are called.
+    /// The victims. For a message fault: the callees.
     pub(super) servers: Parties,
-    /// The other side of a cut. For a fault of messages: the callers.
+    /// The other side of a partition. For a message fault: the callers.
     pub(super) others: Parties,
     /// How many of 1000 messages, saves or operations the fault hits.
     pub(super) per_mille: u64,
-    /// The longest delay.
-    pub(super) time: Duration,
+    pub(super) max_delay: Duration,
 }
 
 impl Kind {
-    /// Returns a fault of these parties against all others, which hits every time.
+    /// Returns a fault between these parties and all others, with probability 1.
     pub fn of(self, servers: impl Into<Parties>) -> Fault {
         let (servers, others) = (servers.into(), Parties::ALL);
-        Fault { kind: self, servers, others, per_mille: 1000, time: Duration::ZERO }
+        Fault { kind: self, servers, others, per_mille: 1000, max_delay: Duration::ZERO }
     }
 
-    /// Returns a fault of all parties, which hits this many of 1000 times.
+    /// Returns a fault that affects all parties, with this probability in thousandths.
     pub fn per_mille(self, per_mille: u64) -> Fault {
         self.of(Parties::ALL).per_mille(per_mille)
     }
 
-    /// Returns a fault of all parties, which delays every time by up to `time`.
+    /// Returns a fault that always delays all parties by up to `time`.
     pub fn up_to(self, time: Duration) -> Fault {
         self.of(Parties::ALL).up_to(time)
     }
@@ -151,7 +150,7 @@ impl Fault {
         Fault { others: others.into(), ..self }
     }
 
-    /// Makes the fault hit this many of 1000 times.
+    /// Sets the fault's probability, in thousandths.
     #[must_use]
     pub fn per_mille(self, per_mille: u64) -> Self {
         Fault { per_mille, ..self }
@@ -160,27 +159,26 @@ impl Fault {
     /// Sets the longest delay.
     #[must_use]
     pub fn up_to(self, time: Duration) -> Self {
-        Fault { time, ..self }
+        Fault { max_delay: time, ..self }
     }
 
-    /// Decides whether the fault hits this time.
-    pub(super) fn hits(&self) -> bool {
+    pub(super) fn should_fire(&self) -> bool {
         labrt::rng().chance(self.per_mille.min(1000), 1000)
     }
 
     pub(super) fn sample_delay(&self) -> Duration {
-        random_time(self.time)
+        random_delay(self.max_delay)
     }
 
     /// Samples a delay of any magnitude: half of the delays shrink by a factor of up to 1024.
     pub(super) fn sample_wide_delay(&self) -> Duration {
         let mut rng = labrt::rng();
-        random_time(self.time / if rng.chance(1, 2) { 1 } else { 1 << rng.between(1, 10) })
+        random_delay(self.max_delay / if rng.chance(1, 2) { 1 } else { 1 << rng.between(1, 10) })
     }
 
-    pub(super) fn event(&self) -> Begin {
+    pub(super) fn begin_event(&self) -> Begin {
         let End { fault, servers, others } = self.end_event();
-        let nanos = u64::try_from(self.time.as_nanos()).unwrap_or(u64::MAX);
+        let nanos = u64::try_from(self.max_delay.as_nanos()).unwrap_or(u64::MAX);
         Begin { fault, servers, others, per_mille: self.per_mille, nanos }
     }
 
@@ -198,11 +196,11 @@ impl fmt::Display for Fault {
         if self.per_mille < 1000 {
             write!(f, ", {} %", self.per_mille as f64 / 10.0)?;
         }
-        if self.time.is_zero() { Ok(()) } else { write!(f, ", up to {:.0?}", self.time) }
+        if self.max_delay.is_zero() { Ok(()) } else { write!(f, ", up to {:.0?}", self.max_delay) }
     }
 }
 
-pub(super) fn random_time(limit: Duration) -> Duration {
+pub(super) fn random_delay(limit: Duration) -> Duration {
     Duration::from_micros(labrt::rng().below(limit.as_micros().max(1) as u64))
 }
 

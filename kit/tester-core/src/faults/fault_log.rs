@@ -53,8 +53,6 @@ impl Incident {
         Incident { at: time::peek(), kind }
     }
 
-    /// Creates an incident for a partition into these groups, at the current
-    /// time.
     pub(crate) fn partition(groups: &[&[usize]]) -> Self {
         Self::now(IncidentKind::Partition(groups.iter().map(|group| group.to_vec()).collect()))
     }
@@ -76,8 +74,7 @@ pub(crate) fn count_faults(log: &[Incident]) -> u64 {
     log.iter().zip(before).filter(is_fault).count() as u64
 }
 
-/// Returns a line for each of the latest faults that have become active.
-pub(super) fn latest_lines(log: &[Incident]) -> Vec<String> {
+pub(super) fn format_recent_faults(log: &[Incident]) -> Vec<String> {
     let mut lines = Vec::new();
     for Incident { at, kind } in log {
         if let IncidentKind::Inject(fault) = kind {

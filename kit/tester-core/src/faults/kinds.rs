@@ -3,7 +3,7 @@
 use labrt::time::Duration;
 use labrt::trace::{Form, Traced};
 
-use super::fault::{Fault, Parties, one_of, random_time};
+use super::fault::{Fault, Parties, one_of, random_delay};
 
 /// A class of faults, which a lab's failure model allows or excludes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -124,7 +124,7 @@ pub(super) struct Targets {
     /// The servers of the victim's cluster.
     pub(super) cluster: Parties,
     /// Those of them that may fail together with the victim.
-    pub(super) group: Parties,
+    pub(super) co_victims: Parties,
     /// All servers that may fail now.
     pub(super) servers: Parties,
     /// All parties whose calls may fail.
@@ -139,12 +139,12 @@ impl Kind {
 
     /// Samples a fault and its duration. `strength` is 0, 1 or 2.
     pub(super) fn sample(self, scope: &Targets, strength: usize) -> (Fault, Duration) {
-        let &Targets { victim, cluster, group, servers, callers } = scope;
+        let &Targets { victim, cluster, co_victims: group, servers, callers } = scope;
         let ms = Duration::from_millis;
         let some = |parties: Parties| parties.ids().filter(|_| labrt::rng().chance(1, 2)).collect();
         // A fault that stops servers is often shorter than an election, and often longer.
-        let short = random_time(ms(one_of(&[100, 1000, 1500, 3000])));
-        let long = ms(500) + random_time(ms(3000));
+        let short = random_delay(ms(one_of(&[100, 1000, 1500, 3000])));
+        let long = ms(500) + random_delay(ms(3000));
         let side = one_of(&[victim, victim, victim | some(group), group]);
         // Clients usually reach both sides, so that they can talk to a deposed leader. A partition
         // may also spare the other clusters, or the victim's own.
@@ -195,7 +195,7 @@ impl Kind {
             }
             Kind::Freeze => {
                 let threads = self.of(one_of(&[victim, group]));
-                (threads.up_to(ms([1500, 2000, 3000][strength])), random_time(ms(300)))
+                (threads.up_to(ms([1500, 2000, 3000][strength])), random_delay(ms(300)))
             }
             Kind::Pause => (self.of(one_of(&[victim, side, callers & Parties::CLIENTS])), short),
             Kind::Late | Kind::Repeated | Kind::Doubled => {

@@ -5,7 +5,6 @@ use labrt::time::Duration;
 
 use super::{Faults, Kind};
 
-/// The longest time between a request and its repetition.
 const MAX_DELAY: Duration = Duration::from_secs(3);
 
 /// Makes ends whose requests may arrive a second time, up to three seconds
@@ -19,14 +18,14 @@ const MAX_DELAY: Duration = Duration::from_secs(3);
 /// Clones share the setting.
 #[derive(Clone, Debug, Default)]
 pub struct LateRequests {
-    /// The faults of only these ends.
+    /// Independent of the test's other faults.
     faults: Faults,
     /// Whether the first copy always arrives first.
     in_order: bool,
 }
 
 impl LateRequests {
-    /// What a test with such requests [asks for](crate::Context::asks_more).
+    /// The [extra requirement](crate::Context::asks_more) of a test with such requests.
     pub const RULE: &str = "a request can arrive again seconds later, after newer requests";
 
     /// Makes a duplicate arrive only after the original. A service without duplicate detection

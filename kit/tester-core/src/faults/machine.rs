@@ -42,18 +42,17 @@ pub struct Machine {
     /// The cluster's storage for this server. A machine outlives it, and must not keep it.
     disk: Weak<Persister>,
     has_failed: AtomicBool,
-    /// Whether a thread is still running the `at_failure` callbacks.
+    /// Whether a thread is still running the failure hooks.
     is_failing: AtomicBool,
     crash_point: Shared<Option<CrashPoint>>,
-    /// The size of the latest snapshot.
-    snapshot: AtomicUsize,
-    /// `None` after the end of this incarnation, so that no cycle of references is left.
-    running: Shared<Option<LiveState>>,
+    snapshot_bytes: AtomicUsize,
+    /// `None` once this incarnation ends, to break the reference cycle.
+    live_state: Shared<Option<LiveState>>,
 }
 
 struct LiveState {
     faults: Faults,
-    at_failure: Vec<Box<dyn FnOnce() + Send>>,
+    failure_hooks: Vec<Box<dyn FnOnce() + Send>>,
 }
 
 impl Faults {
@@ -66,8 +65,11 @@ impl Faults {
             has_failed: AtomicBool::new(false),
             is_failing: AtomicBool::new(false),
             crash_point: Shared::default(),
-            snapshot: AtomicUsize::new(disk.snapshot_size()),
-            running: Shared::new(Some(LiveState { faults: self.clone(), at_failure: Vec::new() })),
+            snapshot_bytes: AtomicUsize::new(disk.snapshot_size()),
+            live_state: Shared::new(Some(LiveState {
+                faults: self.clone(),
+                failure_hooks: Vec::new(),
+            })),
         });
         if self.0.machines.with(|all| all.insert(server, Arc::clone(&machine))).is_some() {
             self.0.held.signal(Trigger::Restart);
@@ -89,9 +91,12 @@ impl Machine {
     pub fn fail(&self) {
         if !self.has_failed.swap(true, Relaxed) {
             log::info!(target: "TEST", "the machine of S{} fails", self.server);
-            let running = self.running.with(Option::take);
+            let running = self.live_state.with(Option::take);
             self.is_failing.store(true, Relaxed);
-            running.into_iter().flat_map(|running| running.at_failure).for_each(|action| action());
+            running
+                .into_iter()
+                .flat_map(|running| running.failure_hooks)
+                .for_each(|action| action());
             self.is_failing.store(false, Relaxed);
         }
     }
@@ -125,12 +130,12 @@ impl Machine {
         for fault in faults.active().map(|active| active.fault) {
             match fault.kind {
                 _ if !fault.servers.has(Some(self.server)) => {}
-                Kind::SlowDisk if fault.hits() => {
+                Kind::SlowDisk if fault.should_fire() => {
                     faults.record_hit(fault.kind);
                     labrt::thread::sleep(fault.sample_delay());
                 }
-                Kind::CrashBeforeSave if fault.hits() => crash = Some(false),
-                Kind::CrashAfterSave if fault.hits() => crash = Some(true),
+                Kind::CrashBeforeSave if fault.should_fire() => crash = Some(false),
+                Kind::CrashAfterSave if fault.should_fire() => crash = Some(true),
                 _ => {}
             }
         }
@@ -142,21 +147,21 @@ impl Machine {
             faults.record_hit(if saved { Kind::CrashAfterSave } else { Kind::CrashBeforeSave });
             self.fail();
         }
-        faults.saves().count();
+        faults.saves().count_save();
         Some(result)
     }
 
     /// Adds an action for the moment of the failure, such as cutting the server's links.
-    pub(crate) fn at_failure(&self, action: impl FnOnce() + Send + 'static) {
+    pub(crate) fn on_failure(&self, action: impl FnOnce() + Send + 'static) {
         let mut action = Some(Box::new(action) as Box<dyn FnOnce() + Send>);
-        self.running.with(|running| {
-            running.iter_mut().for_each(|running| running.at_failure.extend(action.take()));
+        self.live_state.with(|running| {
+            running.iter_mut().for_each(|running| running.failure_hooks.extend(action.take()));
         });
     }
 
     /// Ends this incarnation without a failure: its calls in progress continue.
-    pub(crate) fn retire(&self) {
-        drop(self.running.with(Option::take));
+    pub(crate) fn end_incarnation(&self) {
+        drop(self.live_state.with(Option::take));
         // A stalled thread would otherwise cut the links of the next incarnation. The wait has a
         // limit, because this thread may belong to a process that has crashed meanwhile.
         for _ in (0..1000).take_while(|_| self.is_failing.load(Relaxed)) {
@@ -165,13 +170,12 @@ impl Machine {
         }
     }
 
-    /// Returns the size of the server's latest snapshot.
     pub(super) fn snapshot_size(&self) -> usize {
-        self.snapshot.load(Relaxed)
+        self.snapshot_bytes.load(Relaxed)
     }
 
     fn faults(&self) -> Option<Faults> {
-        self.running.with(|running| Some(running.as_ref()?.faults.clone()))
+        self.live_state.with(|running| Some(running.as_ref()?.faults.clone()))
     }
 }
 
@@ -192,7 +196,7 @@ impl SaveObserver for Machine {
             save == Save::Whole
         });
         if let Some(snapshot) = snapshot.filter(|_| is_whole == Some(true)) {
-            self.snapshot.store(snapshot.len(), Relaxed);
+            self.snapshot_bytes.store(snapshot.len(), Relaxed);
         }
     }
 }

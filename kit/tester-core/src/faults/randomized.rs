@@ -8,7 +8,7 @@ use labrt::Clock;
 use labrt::time::{self, Duration};
 
 use super::cluster_observer::{ClusterObserver, Observation};
-use super::fault::{one_of, random_time};
+use super::fault::{one_of, random_delay};
 use super::kinds::Targets;
 use super::{ActiveFault, Class, Fault, Faults, Kind, Parties, sweep};
 use crate::cluster::Cluster;
@@ -21,9 +21,9 @@ use crate::run::options::RunOptions;
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 /// No round starts with less test time left than this, so that slow servers can finish.
-const TIME_RESERVE: Duration = Duration::from_secs(55);
+const MIN_TIME_FOR_ROUND: Duration = Duration::from_secs(55);
 
-const MAX_REAL_ROUNDS: u64 = 2;
+const MAX_REAL_TIME_ROUNDS: u64 = 2;
 
 /// Processes get more rounds: their bugs need a well-timed restart, and no simulation finds them.
 const MAX_PROCESS_ROUNDS: u64 = 12;
@@ -46,7 +46,7 @@ trait AnyCluster {
     fn is_leader(&self, i: usize) -> bool;
     fn is_alive(&self, i: usize) -> bool;
     fn crash(&self, i: usize);
-    fn revive(&self, i: usize);
+    fn start_connected(&self, i: usize);
 }
 
 impl<N: Node, C: Deref<Target = Cluster<N>>> AnyCluster for C {
@@ -62,14 +62,13 @@ impl<N: Node, C: Deref<Target = Cluster<N>>> AnyCluster for C {
         Cluster::crash(self, i);
     }
 
-    fn revive(&self, i: usize) {
-        Cluster::revive(self, i);
+    fn start_connected(&self, i: usize) {
+        Cluster::start_connected(self, i);
     }
 }
 
 struct TargetCluster<'a> {
     cluster: Box<dyn AnyCluster + 'a>,
-    /// The id of each server.
     ids: std::ops::Range<usize>,
     crashes: Crashes,
     /// The servers that were crashed here and not yet restarted.
@@ -93,11 +92,11 @@ struct FaultMix {
 pub struct Walk<'a> {
     context: Context,
     faults: Faults,
-    groups: Vec<TargetCluster<'a>>,
-    allowed: Vec<Kind>,
+    clusters: Vec<TargetCluster<'a>>,
+    allowed_kinds: Vec<Kind>,
     /// The kinds that each run has.
-    favoured: Vec<Kind>,
-    spared: Parties,
+    favoured_kinds: Vec<Kind>,
+    exempt: Parties,
     fault_mix: OnceCell<FaultMix>,
     /// The end of the run's only outage, once it has begun.
     outage_end: Cell<Option<Duration>>,
@@ -116,10 +115,10 @@ impl<'a> Walk<'a> {
         Walk {
             context: context.clone(),
             faults: context.faults().expect("the test has called Faults::new before its network"),
-            groups: Vec::new(),
-            allowed: Kind::ALL.to_vec(),
-            favoured: Vec::new(),
-            spared: Parties::NONE,
+            clusters: Vec::new(),
+            allowed_kinds: Kind::ALL.to_vec(),
+            favoured_kinds: Vec::new(),
+            exempt: Parties::NONE,
             fault_mix: OnceCell::new(),
             outage_end: Cell::new(None),
             fault_count: Cell::new(0),
@@ -135,14 +134,14 @@ impl<'a> Walk<'a> {
     ) -> Self {
         let ids = cluster.server_id(0)..cluster.server_id(cluster.n());
         let (cluster, (crashed, observer)) = (Box::new(cluster), Default::default());
-        self.groups.push(TargetCluster { cluster, ids, crashes, crashed, observer });
+        self.clusters.push(TargetCluster { cluster, ids, crashes, crashed, observer });
         self
     }
 
     /// Excludes a class of faults that the lab's failure model does not allow.
     #[must_use]
     pub fn without(mut self, class: Class) -> Self {
-        self.allowed.retain(|kind| kind.class() != class);
+        self.allowed_kinds.retain(|kind| kind.class() != class);
         self
     }
 
@@ -150,13 +149,13 @@ impl<'a> Walk<'a> {
     /// fails. The next call of this method replaces the set.
     #[must_use]
     pub fn sparing(self, spared: Parties) -> Self {
-        Walk { spared, ..self }
+        Walk { exempt: spared, ..self }
     }
 
     /// Enables these kinds in every run, and makes them frequent.
     #[must_use]
     pub fn favouring(self, kinds: &[Kind]) -> Self {
-        Walk { favoured: kinds.to_vec(), ..self }
+        Walk { favoured_kinds: kinds.to_vec(), ..self }
     }
 
     /// Returns the faults of the test.
@@ -166,10 +165,10 @@ impl<'a> Walk<'a> {
 
     /// Returns the numbers of the rounds. They end early if the test's time runs out.
     pub fn rounds(&self, max: u64) -> impl Iterator<Item = u64> + use<> {
-        let real = if processes::are_on() { MAX_PROCESS_ROUNDS } else { MAX_REAL_ROUNDS };
+        let real = if processes::are_on() { MAX_PROCESS_ROUNDS } else { MAX_REAL_TIME_ROUNDS };
         let max = if labrt::clock() == Clock::Virtual { max } else { max.min(real) };
         let context = self.context.clone();
-        (0..max).take_while(move |_| context.elapsed() + TIME_RESERVE < context.planned_limit())
+        (0..max).take_while(move |_| context.elapsed() + MIN_TIME_FOR_ROUND < context.base_limit())
     }
 
     /// Injects faults for about this time, and then [heals](Self::heal).
@@ -186,18 +185,18 @@ impl<'a> Walk<'a> {
         let (mut next_fault, mut next_step) = (time::peek(), time::peek());
         while time::peek() < end {
             if time::peek() >= next_fault {
-                if let Some((Fault { kind: Kind::Freeze, servers, time, .. }, lasts)) =
+                if let Some((Fault { kind: Kind::Freeze, servers, max_delay: time, .. }, lasts)) =
                     self.inject_random(false)
                 {
                     step();
                     self.run(lasts);
                     self.isolate(servers, time);
                 }
-                next_fault = time::peek() + random_time(self.fault_mix().max_interval);
+                next_fault = time::peek() + random_delay(self.fault_mix().max_interval);
             }
             if time::peek() >= next_step {
                 step();
-                next_step = time::peek() + random_time(pause);
+                next_step = time::peek() + random_delay(pause);
             }
             self.run(next_fault.min(next_step).min(end).saturating_sub(time::peek()));
         }
@@ -209,7 +208,8 @@ impl<'a> Walk<'a> {
     /// that must recover from a fault before the next one.
     pub fn single_fault(&self) {
         self.run(
-            self.inject_random(true).map_or(POLL_INTERVAL, |(fault, lasts)| fault.time.max(lasts)),
+            self.inject_random(true)
+                .map_or(POLL_INTERVAL, |(fault, lasts)| fault.max_delay.max(lasts)),
         );
         self.heal();
     }
@@ -222,7 +222,7 @@ impl<'a> Walk<'a> {
             labrt::thread::sleep(end.saturating_sub(time::peek()).min(POLL_INTERVAL));
             self.context.check();
             self.faults.retain(ActiveFault::is_unexpired);
-            self.groups.iter().for_each(|group| self.poll_cluster(group));
+            self.clusters.iter().for_each(|group| self.poll_cluster(group));
             if time::peek() >= end {
                 return;
             }
@@ -240,25 +240,30 @@ impl<'a> Walk<'a> {
 
     /// Returns the id of a random server of a random cluster: a leader in half of the cases.
     pub fn victim(&self) -> usize {
-        one_of(&Vec::from_iter(&self.groups)).victim()
+        one_of(&Vec::from_iter(&self.clusters)).pick_victim()
     }
 
-    /// Returns what a [`sweep`](Self::sweep) may do.
     pub(super) fn injection_scope(&self) -> sweep::Scope {
-        let groups = Vec::from_iter(self.groups.iter().map(|g| (g.ids.clone(), g.crashes)));
-        let servers: Parties = groups.iter().flat_map(|(ids, _)| ids.clone()).collect();
-        let parties = if groups.is_empty() { Parties::ALL } else { servers | Parties::CLIENTS };
-        let victims = parties & !self.spared;
-        sweep::Scope { context: self.context.clone(), kinds: self.allowed.clone(), victims, groups }
+        let clusters = Vec::from_iter(self.clusters.iter().map(|g| (g.ids.clone(), g.crashes)));
+        let servers: Parties = clusters.iter().flat_map(|(ids, _)| ids.clone()).collect();
+        let parties = if clusters.is_empty() { Parties::ALL } else { servers | Parties::CLIENTS };
+        let victims = parties & !self.exempt;
+        sweep::Scope {
+            context: self.context.clone(),
+            kinds: self.allowed_kinds.clone(),
+            victims,
+            clusters,
+        }
     }
 
     /// Returns the leader and servers of each cluster that allows leader restarts and link cuts.
     pub(super) fn restartable_leaders(&self) -> Vec<(usize, Parties)> {
-        let is_allowed = self.allowed.contains(&Kind::Crash) && self.allowed.contains(&Kind::Deaf);
+        let is_allowed =
+            self.allowed_kinds.contains(&Kind::Crash) && self.allowed_kinds.contains(&Kind::Deaf);
         let mut found = Vec::new();
-        for group in &self.groups {
-            let Observation { leaders, servers, .. } = group.observer.borrow().view;
-            if is_allowed && group.allows(Kind::Crash) && servers & self.spared == Parties::NONE {
+        for group in &self.clusters {
+            let Observation { leaders, servers, .. } = group.observer.borrow().latest;
+            if is_allowed && group.allows(Kind::Crash) && servers & self.exempt == Parties::NONE {
                 found.extend(leaders.ids().next().map(|leader| (leader, servers)));
             }
         }
@@ -268,18 +273,18 @@ impl<'a> Walk<'a> {
     /// Isolates one of these servers or their leader, for less than `time`.
     fn isolate(&self, servers: Parties, time: Duration) {
         let Some(group) =
-            self.groups.iter().find(|g| g.ids.clone().any(|id| servers.has(Some(id))))
+            self.clusters.iter().find(|g| g.ids.clone().any(|id| servers.has(Some(id))))
         else {
             return;
         };
-        if self.allowed.contains(&Kind::Partition) {
-            let leaders = group.observer.borrow().view.leaders.ids().collect();
+        if self.allowed_kinds.contains(&Kind::Partition) {
+            let leaders = group.observer.borrow().latest.leaders.ids().collect();
             let victim =
                 one_of(&[if servers.ids().count() == 1 { servers } else { leaders }, leaders]);
             let peers = !(victim | Parties::CLIENTS);
             self.start_fault(
                 Kind::Partition.of(victim).against(peers),
-                time / 4 + random_time(time / 2),
+                time / 4 + random_delay(time / 2),
             );
         }
     }
@@ -302,7 +307,7 @@ impl<'a> Walk<'a> {
     /// Injects a fault, unless it has no target, and logs it for the history visualization.
     fn start_fault(&self, fault: Fault, lasts: Duration) {
         let number = self.fault_count.replace(self.fault_count.get() + 1);
-        let is_skipped = RunOptions::edits().skipped.contains(&number);
+        let is_skipped = RunOptions::edits().skipped_faults.contains(&number);
         if fault.servers != Parties::NONE && fault.others != Parties::NONE && !is_skipped {
             self.context.log_incident(Incident::now(IncidentKind::Walk(fault)));
             self.faults.inject(fault, lasts);
@@ -311,41 +316,49 @@ impl<'a> Walk<'a> {
 
     /// Chooses the parties for a fault. Returns `None` if the fault is impossible now.
     fn pick_targets(&self, kind: Kind, is_single: bool) -> Option<Targets> {
-        let callers = !(self.spared & Parties::CLIENTS);
-        if self.groups.is_empty() {
+        let callers = !(self.exempt & Parties::CLIENTS);
+        if self.clusters.is_empty() {
             let all = Parties::ALL;
-            return Some(Targets { victim: all, cluster: all, group: all, servers: all, callers });
+            return Some(Targets {
+                victim: all,
+                cluster: all,
+                co_victims: all,
+                servers: all,
+                callers,
+            });
         }
-        let groups = Vec::from_iter(self.groups.iter().filter(|group| group.allows(kind)));
+        let groups = Vec::from_iter(self.clusters.iter().filter(|group| group.allows(kind)));
         let chosen = one_of(&groups);
-        let (victim, cluster) = (Parties::from(chosen.victim()), chosen.ids.clone().collect());
+        let (victim, cluster) = (Parties::from(chosen.pick_victim()), chosen.ids.clone().collect());
         let dead = chosen.ids.clone().filter(|&id| self.has_failed(id)).count();
         if kind == Kind::Death && 2 * (dead + 1) >= chosen.ids.len() {
             return None;
         }
         let servers = groups.iter().flat_map(|group| group.ids.clone()).collect();
-        let may_fail = if is_single { victim } else { Parties::ALL } & !self.spared;
+        let may_fail = if is_single { victim } else { Parties::ALL } & !self.exempt;
         let [victim, group, servers] = [victim, cluster, servers].map(|set| set & may_fail);
-        Some(Targets { victim, cluster, group, servers, callers })
+        Some(Targets { victim, cluster, co_victims: group, servers, callers })
     }
 
     /// Returns the kinds of this run. The first call chooses them.
     fn fault_mix(&self) -> &FaultMix {
         self.fault_mix.get_or_init(|| {
-            let possible =
-                Vec::from_iter(self.allowed.iter().copied().filter(|&k| self.is_applicable(k)));
-            possible.iter().for_each(|&kind| self.faults.0.coverage.fault(kind, false));
+            let possible = Vec::from_iter(
+                self.allowed_kinds.iter().copied().filter(|&k| self.is_applicable(k)),
+            );
+            possible.iter().for_each(|&kind| self.faults.0.coverage.record_fault(kind, false));
             let (mut rng, mut kinds) = (labrt::rng(), Vec::new());
             while kinds.is_empty() {
                 for &kind in &possible {
-                    let (weight, is_favoured) = (kind.weight(), self.favoured.contains(&kind));
+                    let (weight, is_favoured) =
+                        (kind.weight(), self.favoured_kinds.contains(&kind));
                     if is_favoured || rng.chance(weight + 1, weight + 4) {
                         let times = if is_favoured { 4 * weight } else { weight };
                         kinds.extend(vec![(kind, rng.below(3) as usize); times as usize]);
                     }
                 }
             }
-            let groups = self.groups.len().max(1) as u32;
+            let groups = self.clusters.len().max(1) as u32;
             FaultMix {
                 kinds,
                 max_interval: Duration::from_millis(one_of(&[400, 800, 1600])) / groups,
@@ -359,14 +372,14 @@ impl<'a> Walk<'a> {
         let needs_servers = is_cut || matches!(kind.class(), Class::Restarts | Class::Deaths);
         let is_signal = kind == Kind::Pause && processes::are_on();
         let needs_simulator = (kind.affects_threads() && !is_signal) || kind == Outage;
-        (!needs_servers || self.groups.iter().any(|group| group.allows(kind)))
+        (!needs_servers || self.clusters.iter().any(|group| group.allows(kind)))
             && (!needs_simulator || labrt::clock() == Clock::Virtual)
     }
 
     /// Observes a group, crashes the servers whose machines have failed, and restarts them.
     fn poll_cluster(&self, group: &TargetCluster<'_>) {
         let TargetCluster { cluster, ids, crashes, crashed, observer } = group;
-        let transitions = self.faults.0.transitions.load(Relaxed);
+        let transitions = self.faults.0.transition_count.load(Relaxed);
         let mut view =
             Observation { servers: ids.clone().collect(), transitions, ..Observation::default() };
         for (i, id) in ids.clone().enumerate() {
@@ -375,7 +388,7 @@ impl<'a> Walk<'a> {
                 cluster.crash(i);
                 crashed.set(crashed.get() | id.into());
             }
-            view.snapshots += machine.map_or(0, |machine| machine.snapshot_size());
+            view.snapshot_bytes += machine.map_or(0, |machine| machine.snapshot_size());
             if !cluster.is_alive(i) {
                 view.down = view.down | id.into();
             } else if cluster.is_leader(i) {
@@ -387,7 +400,7 @@ impl<'a> Walk<'a> {
             let keeps_down = |f: Fault| f.kind == Kind::Crash && f.servers.has(Some(id));
             if !self.faults.active().any(|active| keeps_down(active.fault)) {
                 crashed.set(crashed.get() & !Parties::from(id));
-                cluster.revive(id - ids.start);
+                cluster.start_connected(id - ids.start);
                 observer.borrow_mut().record_restart(id);
             }
         }
@@ -407,8 +420,8 @@ impl TargetCluster<'_> {
         }
     }
 
-    fn victim(&self) -> usize {
-        let leaders = Vec::from_iter(self.observer.borrow().view.leaders.ids());
+    fn pick_victim(&self) -> usize {
+        let leaders = Vec::from_iter(self.observer.borrow().latest.leaders.ids());
         let all = Vec::from_iter(self.ids.clone());
         one_of(if !leaders.is_empty() && labrt::rng().chance(1, 2) { &leaders } else { &all })
     }

@@ -1,5 +1,4 @@
-//! Wakes the test when a server saves, so that the test can crash the server at
-//! that moment.
+//! Wakes the test when a server persists its state, so that the test can crash it right then.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -43,16 +42,15 @@ impl SaveAlarm {
     /// `timeout`. When this method returns, the messages that the server sends
     /// after the save have not arrived yet.
     pub fn wait_for_save(&self, n: u64, timeout: Duration) {
-        // Discard a ring that came after the timeout of an earlier call.
+        // Discard a signal that arrived after an earlier call timed out.
         let _ = self.0.receiver.try_recv();
         self.0.saves_left.store(n, Ordering::Relaxed);
         let _ = self.0.receiver.recv_timeout(timeout);
         self.0.saves_left.store(0, Ordering::Relaxed);
     }
 
-    /// Counts a save.
-    pub(super) fn count(&self) {
-        self.0.count();
+    pub(super) fn count_save(&self) {
+        self.0.count_save();
     }
 }
 
@@ -66,17 +64,16 @@ impl SaveObserver for Alarm {
     fn before(&self, _: &Change<'_>) {}
 
     fn after(&self, _: &Change<'_>) {
-        self.count();
+        self.count_save();
     }
 }
 
 impl Alarm {
     #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
-    fn count(&self) {
+    fn count_save(&self) {
         let count = |saves_left: u64| saves_left.checked_sub(1);
         if self.saves_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
-            // An error means that the channel is full. Then an earlier ring wakes the
-            // test.
+            // If the channel is full, an earlier signal will wake the test.
             let _ = self.sender.try_send(());
         }
     }

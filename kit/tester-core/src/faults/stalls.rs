@@ -23,16 +23,16 @@ const MAX_REPORTED_STALLS: usize = 3;
 
 #[derive(Default)]
 pub(super) struct StallState {
-    /// The salt of the latest pause of a client, and the process that it has caught.
+    /// The salt of the latest client pause, and the process that it applies to.
     paused_client: Shared<(u64, usize)>,
     /// The latest stalls, each with its beginning and its length.
-    latest: Arc<Shared<VecDeque<(Stop, Duration, Duration)>>>,
+    recent_stalls: Arc<Shared<VecDeque<(Stop, Duration, Duration)>>>,
 }
 
 impl StallState {
     /// Returns a function that describes the latest stalls, for the failure report.
     pub(super) fn report_lines(&self) -> impl Fn() -> Vec<String> + use<> {
-        let latest = Arc::clone(&self.latest);
+        let latest = Arc::clone(&self.recent_stalls);
         move || {
             let line = |(stop, at, time): (Stop, Duration, Duration)| {
                 let who = stop.server.map_or("a client".to_owned(), |id| format!("S{id}"));
@@ -76,30 +76,31 @@ impl Faults {
         let active = self.active().filter(|active| active.fault.servers.has(stop.server));
         let times = active.filter_map(|active| {
             let fault = active.fault;
-            let hits =
-                |n| stop.place.is_some_and(|at| active.affects(at as u64, n) && fault.hits());
+            let hits = |n| {
+                stop.place.is_some_and(|at| active.affects(at as u64, n) && fault.should_fire())
+            };
             let time = match fault.kind {
-                Kind::Pause if self.pauses(&active, stop) => active.until - time::peek(),
+                Kind::Pause if self.is_paused_by(&active, stop) => active.expires_at - time::peek(),
                 Kind::Stall if hits(STALL_ONE_IN) => {
                     self.log_stall(stop, fault.sample_wide_delay())
                 }
                 Kind::Freeze if hits(FREEZE_ONE_IN) => {
-                    self.log_stall(stop, fault.time - fault.sample_delay() / 2)
+                    self.log_stall(stop, fault.max_delay - fault.sample_delay() / 2)
                 }
                 _ => return None,
             };
             self.record_hit(fault.kind);
             Some(time)
         });
-        let injected = self.visit_point(Point::Stop(stop)).map(|injection| injection.limit());
+        let injected =
+            self.visit_point(Point::Stop(stop)).map(|injection| injection.max_duration());
         times.chain(injected).max().unwrap_or_default()
     }
 
-    /// Returns whether a pause includes this thread. Of the clients, it takes the first one
-    /// that makes a call.
-    fn pauses(&self, pause: &ActiveFault, stop: &Stop) -> bool {
+    /// Returns whether a pause applies to this thread. Only the first client to call is paused.
+    fn is_paused_by(&self, pause: &ActiveFault, stop: &Stop) -> bool {
         stop.server.is_some()
-            || self.0.threads.paused_client.with(|paused| {
+            || self.0.stalls.paused_client.with(|paused| {
                 if paused.0 != pause.salt && stop.place.is_none() {
                     *paused = (pause.salt, stop.process);
                 }
@@ -110,7 +111,7 @@ impl Faults {
     /// Keeps a stall for the failure report, and returns its time.
     fn log_stall(&self, stop: &Stop, time: Duration) -> Duration {
         if !labrt::is_framework(stop.site.file()) {
-            self.0.threads.latest.with(|latest| {
+            self.0.stalls.recent_stalls.with(|latest| {
                 latest.retain(|(other, ..)| other.place != stop.place);
                 latest.push_back((*stop, time::peek(), time));
                 latest.drain(..latest.len().saturating_sub(MAX_REPORTED_STALLS));
@@ -121,7 +122,6 @@ impl Faults {
 }
 
 impl Kind {
-    /// Returns whether this module implements the kind.
     pub(super) fn affects_threads(self) -> bool {
         matches!(self, Kind::Stall | Kind::Freeze | Kind::Pause)
     }

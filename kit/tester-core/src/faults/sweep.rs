@@ -93,7 +93,7 @@ use super::{Kind, Parties, Walk};
 use crate::{Helper, wait_for};
 
 /// How long the shortest faults last. Other messages overtake them, but no timer expires.
-const BRIEF_DURATION: Duration = Duration::from_millis(20);
+const BRIEF_FAULT_DURATION: Duration = Duration::from_millis(20);
 
 /// Faults must end, because a stalled thread may hold a lock that the workload needs.
 const MAX_DURATION: Duration = Duration::from_secs(5);
@@ -107,7 +107,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// The running workload of [systematic fault injection](Walk::sweep).
 #[doc(alias = "workload")]
 pub struct Scene<'a> {
-    walk: &'a Walk<'a>,
+    injector: &'a Walk<'a>,
     spawn_readers: &'a dyn Fn() -> Vec<Helper<()>>,
     readers: RefCell<Vec<Helper<()>>>,
 }
@@ -140,7 +140,7 @@ impl Walk<'_> {
     ) -> T {
         self.faults().begin_workload(self.injection_scope(), runs);
         let scene =
-            Scene { walk: self, spawn_readers: &spawn_readers, readers: RefCell::default() };
+            Scene { injector: self, spawn_readers: &spawn_readers, readers: RefCell::default() };
         let result = play(&scene);
         if self.faults().advance_step("the workload is over") {
             scene.run(POLL_INTERVAL);
@@ -148,7 +148,7 @@ impl Walk<'_> {
         }
         let leaders = self.restartable_leaders();
         if !leaders.is_empty() && self.faults().add_restart_step() {
-            scene.restart(&leaders);
+            scene.restart_leaders(&leaders);
         }
         self.faults().end_workload();
         self.heal();
@@ -165,7 +165,7 @@ impl Walk<'_> {
 impl Scene<'_> {
     /// Lets time pass. Servers that crash meanwhile start again.
     pub fn run(&self, time: Duration) {
-        self.walk.run(time);
+        self.injector.run(time);
     }
 
     /// Lets time pass until a situation holds, but not longer than `limit`. Returns whether it
@@ -177,9 +177,9 @@ impl Scene<'_> {
         limit: Duration,
         holds: impl FnMut() -> bool,
     ) -> bool {
-        let is_seen = self.poll(limit, holds);
+        let is_seen = self.poll_until(limit, holds);
         if !is_seen {
-            self.walk.faults().report_missed(situation);
+            self.injector.faults().report_missed_situation(situation);
         }
         is_seen
     }
@@ -191,36 +191,36 @@ impl Scene<'_> {
     #[track_caller]
     pub fn move_on(&self, situation: &str, is_seen: bool) {
         if is_seen {
-            self.step(situation);
+            self.next_step(situation);
         } else {
-            self.walk.faults().report_missed(situation);
-            self.step("the workload moves on");
+            self.injector.faults().report_missed_situation(situation);
+            self.next_step("the workload moves on");
         }
     }
 
     /// [Waits](Self::wait_until) for a situation, and [moves on](Self::move_on).
     #[track_caller]
     pub fn reach(&self, situation: &str, limit: Duration, holds: impl FnMut() -> bool) {
-        self.move_on(situation, self.poll(limit, holds));
+        self.move_on(situation, self.poll_until(limit, holds));
     }
 
     /// Lets time pass until a condition holds, but not longer than `limit`. Returns whether it
     /// holds.
     #[deprecated = "use `wait_until`, which checks the run without faults"]
     pub fn run_until(&self, limit: Duration, holds: impl FnMut() -> bool) -> bool {
-        self.poll(limit, holds)
+        self.poll_until(limit, holds)
     }
 
     /// Begins the next step, without a condition.
     #[deprecated = "use `move_on` or `reach`, which check the situation"]
     pub fn reached(&self, state: &str) {
-        self.step(&format!("the workload assumes that {state}"));
+        self.next_step(&format!("the workload assumes that {state}"));
     }
 
     /// Restarts these leaders and lets them lead again, because a follower would reject the copies
     /// of their clients' requests unread.
-    fn restart(&self, leaders: &[(usize, Parties)]) {
-        let faults = self.walk.faults();
+    fn restart_leaders(&self, leaders: &[(usize, Parties)]) {
+        let faults = self.injector.faults();
         for &(leader, cluster) in leaders {
             faults.inject(Kind::Crash.of(leader), Duration::ZERO);
             faults.inject(
@@ -229,11 +229,11 @@ impl Scene<'_> {
             );
         }
         self.run(POLL_INTERVAL);
-        self.poll(ELECTION_TIMEOUT, || self.walk.restartable_leaders() == leaders);
-        self.step("each leader has restarted");
+        self.poll_until(ELECTION_TIMEOUT, || self.injector.restartable_leaders() == leaders);
+        self.next_step("each leader has restarted");
     }
 
-    fn poll(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
+    fn poll_until(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
         let end = time::peek() + limit;
         while !holds() {
             if time::peek() >= end {
@@ -244,8 +244,8 @@ impl Scene<'_> {
         true
     }
 
-    fn step(&self, state: &str) {
-        let has_copies = self.walk.faults().advance_step(state);
+    fn next_step(&self, state: &str) {
+        let has_copies = self.injector.faults().advance_step(state);
         self.run(POLL_INTERVAL);
         if has_copies {
             self.run_readers();
@@ -254,7 +254,7 @@ impl Scene<'_> {
 
     fn run_readers(&self) {
         let readers = (self.spawn_readers)();
-        self.poll(READ_TIMEOUT, || readers.iter().all(Helper::is_finished));
+        self.poll_until(READ_TIMEOUT, || readers.iter().all(Helper::is_finished));
         self.readers.borrow_mut().extend(readers);
     }
 }

@@ -1,4 +1,4 @@
-//! Sets up two competing leaders whose clients have identical counters.
+//! Sets up two competing leaders whose requests have the same sequence numbers and log indexes.
 
 use labrt::thread::sleep;
 use labrt::time::Duration;

@@ -14,7 +14,7 @@ impl Node for ChattyServer {
         let (disk, alive) = (Arc::clone(&self.0.persister), Arc::downgrade(&self.0));
         go("caller", move || {
             while let Some(ends) = alive.upgrade().map(|setup| setup.ends.clone()) {
-                chat(&ends);
+                call_random_peer(&ends);
             }
         });
         vec![Service::new("Chat").method("Say", move |(): ()| disk.save(vec![1], vec![]))]
@@ -27,7 +27,7 @@ impl Node for ChattyServer {
     }
 }
 
-fn chat(ends: &[ClientEnd]) {
+fn call_random_peer(ends: &[ClientEnd]) {
     let _: Option<()> = ends[labrt::rng().below(3) as usize].call("Chat.Say", &());
     sleep(Duration::from_millis(20));
 }
@@ -44,7 +44,7 @@ fn injected_kinds(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) 
         clerk.connect(0..3);
         go("client", move || {
             loop {
-                chat(&clerk.ends());
+                call_random_peer(&clerk.ends());
             }
         });
         limit(Walk::new(&context).over(&cluster, crashes)).round(Duration::from_secs(20));
@@ -58,7 +58,7 @@ fn injected_kinds(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) 
 }
 
 #[test]
-fn each_run_has_some_kinds_and_all_runs_together_have_all() {
+fn every_fault_kind_occurs_in_some_but_not_all_seeds() {
     let crashes = |seed| if seed % 2 == 0 { Crashes::Restart } else { Crashes::Minority };
     let runs = Vec::from_iter((0..40).map(|seed| injected_kinds(seed, crashes(seed), |walk| walk)));
     for name in Kind::ALL.iter().map(|kind| kind.name()) {

@@ -35,14 +35,12 @@ pub(crate) fn truncate(text: &str) -> String {
     printing::without_middle(text, 250_000)
 }
 
-/// Returns the name of a run's bundle.
 pub(super) fn name(run: &Outcome) -> String {
-    format!("{}-{:#x}", run.test.leaf(), run.options.config.seed)
+    format!("{}-{:#x}", run.test.short_name(), run.options.config.seed)
 }
 
-/// Checks, before any test runs, that the folder for bundles is writable. Ends
-/// the process if it is not.
-pub(crate) fn prepare(options: &RunOptions) {
+/// Exits before any test runs if the bundle folder is not writable.
+pub(crate) fn check_writable(options: &RunOptions) {
     static PREPARED: Shared<bool> = Shared::new(false);
     let Some(folder) = &options.bundle else { return };
     let ready = PREPARED.with(|prepared| {
@@ -60,8 +58,7 @@ pub(crate) fn prepare(options: &RunOptions) {
     }
 }
 
-/// A bundle that is being written. Dropping an unfinished draft removes its
-/// files.
+/// A bundle that is being written. Dropping an unfinished draft removes its files.
 #[derive(Debug)]
 pub(crate) struct Draft {
     folder: PathBuf,
@@ -73,7 +70,6 @@ pub(crate) struct Draft {
 }
 
 impl Draft {
-    /// Creates an empty draft for a run.
     pub(crate) fn new(folder: &Path, run: &Outcome) -> io::Result<Self> {
         let temp_dir = DraftFolder::new(folder)?;
         let staging_dir = temp_dir.path().join("new");
@@ -82,17 +78,16 @@ impl Draft {
         Ok(Draft { folder: folder.to_owned(), name: name(run), temp_dir, staging_dir })
     }
 
-    /// Writes a file of the bundle.
     pub(crate) fn write(&self, name: &str, contents: impl AsRef<[u8]>) -> io::Result<()> {
         fs::write(self.staging_dir.join(name), contents)
     }
 
     /// Writes a file of unbounded size if it fits in the bundle. Returns whether it did.
     pub(crate) fn attach(&self, name: &str, contents: &[u8]) -> io::Result<bool> {
-        self.write_within(MAX_BUNDLE_BYTES - PAGE_RESERVE_BYTES, name, contents)
+        self.write_if_fits(MAX_BUNDLE_BYTES - PAGE_RESERVE_BYTES, name, contents)
     }
 
-    fn write_within(&self, limit: u64, name: &str, contents: &[u8]) -> io::Result<bool> {
+    fn write_if_fits(&self, limit: u64, name: &str, contents: &[u8]) -> io::Result<bool> {
         let mut size = contents.len() as u64;
         for entry in fs::read_dir(&self.staging_dir)? {
             size += entry?.metadata()?.len();
@@ -109,7 +104,7 @@ impl Draft {
     pub(crate) fn write_timeline(&self) -> io::Result<bool> {
         let mut page = Vec::new();
         timeline::Page::read(&self.staging_dir)?.write(&mut page)?;
-        self.write_within(MAX_BUNDLE_BYTES, PAGE, &page)
+        self.write_if_fits(MAX_BUNDLE_BYTES, PAGE, &page)
     }
 
     /// Returns the names of the files, in alphabetical order.
@@ -130,27 +125,26 @@ impl Draft {
         let path = self.folder.join(&self.name);
         let old = self.staging_dir.with_file_name("old");
         loop {
-            remove(&old)?;
+            remove_dir_if_exists(&old)?;
             match fs::rename(&path, &old) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
                 _ => {}
             }
             match fs::rename(&self.staging_dir, &path) {
-                // Meanwhile, another process has written a bundle of the same name. Replace
-                // that bundle.
-                Err(error) if is_occupied(&error) => {}
+                // A different process has just written a bundle with this name. Replace it.
+                Err(error) if is_already_exists_error(&error) => {}
                 renamed => break renamed?,
             }
         }
-        let pointed = self.point_latest_here();
+        let pointed = self.update_latest_link();
         // After a stuck run, the process ends without dropping the draft.
         drop(self.temp_dir.with(Option::take));
         Ok((path, pointed))
     }
 
-    fn point_latest_here(&self) -> io::Result<()> {
+    fn update_latest_link(&self) -> io::Result<()> {
         let latest = self.folder.join(LATEST);
-        if !platform::may_be_link(&latest) {
+        if !platform::is_link_or_absent(&latest) {
             return Err(io::Error::other("not a symlink; left unchanged"));
         }
         let link = self.staging_dir.with_file_name(LATEST);
@@ -159,13 +153,11 @@ impl Draft {
     }
 }
 
-/// Returns whether a rename failed because the target exists.
-fn is_occupied(error: &io::Error) -> bool {
+fn is_already_exists_error(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::DirectoryNotEmpty | io::ErrorKind::AlreadyExists)
 }
 
-/// Removes a folder, if it exists.
-fn remove(folder: &Path) -> io::Result<()> {
+fn remove_dir_if_exists(folder: &Path) -> io::Result<()> {
     match fs::remove_dir_all(folder) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
         _ => Ok(()),
@@ -184,8 +176,8 @@ pub(crate) fn write_metadata(
     let is_virtual = options.config.clock == Clock::Virtual;
     let failure = outcome.failure();
     let mut all = TestFacts::default();
-    all.headline = failure.and(outcome.breach.first().cloned());
-    all.explain = failure.and(test.explain_line(options));
+    all.headline = failure.and(outcome.violation_lines.first().cloned());
+    all.explain = failure.and(test.explain_command(options));
     let mut files = draft.files()?;
     files.retain(|name| name != FACTS && !left_out.contains(name));
     all.left_out = left_out;
@@ -205,7 +197,7 @@ pub(crate) fn write_metadata(
         // A run that could not end has no hash.
         hash: (run.stats.hash != 0).then(|| format!("{:#018x}", run.stats.hash)),
         servers: Some(outcome.totals.map_or(0, |totals| totals.servers)),
-        replay: Some(outcome.replay_line()),
+        replay: Some(outcome.replay_command()),
         warning: warning.map(str::to_owned),
         files: Some(files),
     };

@@ -15,7 +15,7 @@ use crate::run::locks::Shared;
 use crate::run::test_name::TestName;
 
 /// The list keeps this many characters at each end of a message. The report has more.
-const EDGE_CHARS: usize = 100;
+const HEAD_TAIL_CHARS: usize = 100;
 
 /// The groups, in the order of the list.
 static GROUPS: Shared<Vec<Group>> = Shared::new(Vec::new());
@@ -39,30 +39,31 @@ enum Cause {
 struct Symptom {
     kind: FailureKind,
     proven_causes: Vec<String>,
-    check: Option<String>,
+    check_location: Option<String>,
     message: String,
-    waiting: Vec<String>,
+    waiting_for: Vec<String>,
 }
 
 /// Ignores the source line if other evidence matches, because many tests repeat the same check.
 impl PartialEq for Symptom {
     fn eq(&self, other: &Self) -> bool {
-        let has_same_wait = !self.waiting.is_empty() && self.waiting == other.waiting;
+        let has_same_wait = !self.waiting_for.is_empty() && self.waiting_for == other.waiting_for;
         (self.kind, &self.proven_causes) == (other.kind, &other.proven_causes)
-            && (self.check == other.check || self.message == other.message || has_same_wait)
+            && (self.check_location == other.check_location
+                || self.message == other.message
+                || has_same_wait)
     }
 }
 
 /// How hard a failed run is to understand. The earlier fields matter more.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Difficulty {
+struct DebugDifficulty {
     is_real_time: bool,
     is_beyond_course: bool,
     is_torture: bool,
     has_faults: bool,
-    /// The threads that were alive at the same time: those of the servers, and the clients.
-    threads: usize,
-    calls: u64,
+    peak_threads: usize,
+    rpc_count: u64,
     /// Makes the choice independent of the order in which the tests end.
     test: String,
 }
@@ -72,14 +73,14 @@ struct Group {
     kind: FailureKind,
     /// This field and the next two describe the first test, which gets the report.
     headline: String,
-    command: String,
-    difficulty: Difficulty,
+    replay_command: String,
+    difficulty: DebugDifficulty,
     /// The command that may find a shorter form of the failure.
     search_command: Option<String>,
     tests: Vec<TestName>,
     is_in_extra_lab: bool,
     /// The run whose report waits for the end of the process.
-    deferred: Option<Outcome>,
+    deferred_outcome: Option<Outcome>,
 }
 
 /// Returns whether the report of a failure may wait for those of other tests.
@@ -101,7 +102,7 @@ pub(crate) fn add(outcome: &Outcome) -> Option<String> {
         let mut reference = None;
         match groups.iter_mut().find(|group| group.cause == new.cause) {
             Some(group) => {
-                group.add(new, outcome.is_held);
+                group.add(new, outcome.is_deferred);
                 reference = (group.tests[0] != outcome.test).then(|| group.cross_reference());
             }
             None => groups.push(new),
@@ -127,19 +128,21 @@ pub(crate) fn is_new_warning(outcome: &Outcome) -> bool {
     })
 }
 
-/// Keeps the report of a run for the end of the process, unless a simpler test has its cause.
+/// Defers a report until the process exits, unless a simpler test failed with the same cause.
 pub(crate) fn defer_report(outcome: &Outcome) {
-    if !outcome.is_held {
+    if !outcome.is_deferred {
         return;
     }
     // The steps of a long run need much memory.
-    let story = outcome.story.as_ref().map(|summary| Arc::new(summary.without_steps()));
+    let trace_summary =
+        outcome.trace_summary.as_ref().map(|summary| Arc::new(summary.without_steps()));
     GROUPS.with(|groups| {
         if let Some(group) = groups.iter_mut().find(|group| group.tests[0] == outcome.test) {
-            group.deferred = Some(Outcome { story, ..outcome.clone() });
+            group.deferred_outcome = Some(Outcome { trace_summary, ..outcome.clone() });
         }
-        let reports =
-            failure_report::format_all(groups.iter().filter_map(|group| group.deferred.as_ref()));
+        let reports = failure_report::format_all(
+            groups.iter().filter_map(|group| group.deferred_outcome.as_ref()),
+        );
         early_exit::DEFERRED_REPORTS.with(|text| *text = reports);
     });
 }
@@ -148,17 +151,17 @@ impl Cause {
     fn new(outcome: &Outcome, failure: &Failure) -> Self {
         use FailureKind::{Deadlock, OutlivesKill, Panic, Todo};
         let finding = &outcome.finding;
-        let check = finding.check.clone().or(failure.location.clone());
+        let check_location = finding.check.clone().or(failure.location.clone());
         match (finding.kind, &finding.breach) {
-            (Todo, _) => Cause::Todo(check),
-            (Panic, _) if check.is_some() => {
-                Cause::Panic(check.into_iter().chain(outcome.run.callers.clone()).collect())
-            }
+            (Todo, _) => Cause::Todo(check_location),
+            (Panic, _) if check_location.is_some() => Cause::Panic(
+                check_location.into_iter().chain(outcome.run.callers.clone()).collect(),
+            ),
             (Deadlock | OutlivesKill, _) if !finding.places.is_empty() => {
                 let mut places = finding.places.clone();
                 places.sort();
                 places.dedup();
-                // A thread that locks twice has callers, as a panic has.
+                // A double lock has a call stack, like a panic.
                 places.extend(outcome.run.callers.clone());
                 Cause::Blocked(finding.kind, places)
             }
@@ -169,23 +172,23 @@ impl Cause {
             (kind, _) => Cause::Unknown(Symptom {
                 kind,
                 proven_causes: finding.causes.clone(),
-                check,
+                check_location,
                 message: failure.message.lines().next().unwrap_or_default().to_owned(),
-                waiting: finding.waiting.clone(),
+                waiting_for: finding.waiting.clone(),
             }),
         }
     }
 }
 
-impl Difficulty {
+impl DebugDifficulty {
     fn new(outcome: &Outcome) -> Self {
-        Difficulty {
+        DebugDifficulty {
             is_real_time: outcome.options.config.clock == Clock::Real,
             is_beyond_course: !outcome.test.is_course_test(),
             is_torture: name::tag(&outcome.test.path) == Some(name::TORTURE),
-            has_faults: outcome.faults > 0 || outcome.covered.faults.values().any(|&has| has),
-            threads: outcome.run.stats.peak_threads,
-            calls: outcome.totals.map_or(0, |totals| totals.rpcs),
+            has_faults: outcome.fault_count > 0 || outcome.coverage.faults.values().any(|&has| has),
+            peak_threads: outcome.run.stats.peak_threads,
+            rpc_count: outcome.totals.map_or(0, |totals| totals.rpcs),
             test: outcome.test.path.clone(),
         }
     }
@@ -211,14 +214,14 @@ impl Group {
         let cause = Cause::new(outcome, failure);
         let (text, places) = match &cause {
             Cause::Todo(place) => (outcome.finding.waiting.first(), place.as_slice()),
-            Cause::Violation { place, .. } => (outcome.breach.first(), place.as_slice()),
+            Cause::Violation { place, .. } => (outcome.violation_lines.first(), place.as_slice()),
             Cause::Panic(places) | Cause::Blocked(FailureKind::OutlivesKill, places) => {
                 (None, &places[..])
             }
             _ => (None, &[][..]),
         };
         let first = text.unwrap_or(&failure.message).lines().next().unwrap_or_default();
-        let mut headline = printing::without_middle(first.trim_end_matches(':'), EDGE_CHARS);
+        let mut headline = printing::without_middle(first.trim_end_matches(':'), HEAD_TAIL_CHARS);
         if !places.is_empty() {
             headline += &format!(" ({})", places.join(", "));
         }
@@ -227,18 +230,18 @@ impl Group {
             headline += &format!("\n{VIEW_CAVEAT}");
         }
         let is_safety = rank_and_label(outcome.finding.kind).0 == 0;
-        let is_searchable = is_safety && outcome.has_search && outcome.test.is_lab_test();
+        let is_searchable = is_safety && outcome.supports_lab_search && outcome.test.is_lab_test();
         Group {
             cause,
             kind: outcome.finding.kind,
             headline,
-            command: outcome.replay_line(),
-            difficulty: Difficulty::new(outcome),
+            replay_command: outcome.replay_command(),
+            difficulty: DebugDifficulty::new(outcome),
             search_command: is_searchable
                 .then(|| format!("cargo lab search {}", outcome.test.package)),
             tests: vec![outcome.test.clone()],
             is_in_extra_lab: outcome.is_in_extra_lab,
-            deferred: None,
+            deferred_outcome: None,
         }
     }
 
@@ -248,7 +251,7 @@ impl Group {
             return;
         }
         if is_held && new.difficulty < self.difficulty {
-            new.deferred = self.deferred.take();
+            new.deferred_outcome = self.deferred_outcome.take();
             std::mem::swap(self, &mut new);
         }
         self.tests.extend(new.tests);
@@ -256,7 +259,7 @@ impl Group {
 
     /// Describes what a later failure has in common with the first.
     fn cross_reference(&self) -> String {
-        let first = self.tests[0].leaf();
+        let first = self.tests[0].short_name();
         match self.cause {
             Cause::Todo(_) => format!("as in {first}"),
             Cause::Panic(_) => format!("panics at the same line as {first}"),
@@ -290,19 +293,19 @@ fn format_groups(groups: &[Group], lints: &[String]) -> String {
     text.line(Style::Failure, "causes of the failures, safety first:");
     for (number, group) in (1..).zip(groups) {
         let (_, class) = rank_and_label(group.kind);
-        let test = group.tests[0].leaf();
+        let test = group.tests[0].short_name();
         text.line(
             Style::Strong,
             &format!("{number:2}. {class} in {test} ({})", group.describe_count()),
         );
-        text.indented(Style::Plain, &group.headline);
+        text.push_indented(Style::Plain, &group.headline);
         // Any other failure has its command in its report.
         if group.kind == FailureKind::Todo {
-            text.command(&group.command);
+            text.command(&group.replay_command);
         }
     }
     if !lints.is_empty() {
-        text.indented(Style::Strong, &hints::labelled(&lints.join("\n")));
+        text.push_indented(Style::Strong, &hints::format_hint(&lints.join("\n")));
     }
     if groups.len() > 1 {
         text.line(

@@ -13,14 +13,13 @@ use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::test_name::TestName;
 
-/// The report, once it is open.
 static REPORT: Shared<Option<ReportFile>> = Shared::new(None);
 
 /// The file of `LAB_REPORT`, and the key that was in it.
 #[derive(Debug)]
 struct ReportFile {
     file: File,
-    key: Option<String>,
+    grader_key: Option<String>,
 }
 
 fn result_line(outcome: &Outcome) -> Line {
@@ -36,29 +35,30 @@ fn result_line(outcome: &Outcome) -> Line {
         labrt::Clock::Virtual => line::Clock::Virtual,
         labrt::Clock::Real => line::Clock::Real,
     });
-    line.virtual_s = outcome.taken.unwrap_or(stats.lab_time).as_secs_f64();
+    line.virtual_s = outcome.body_time.unwrap_or(stats.lab_time).as_secs_f64();
     line.cpu_s = stats.cpu.as_secs_f64();
     line.peers = totals.peers;
     line.rpcs = totals.rpcs;
     line.bytes = totals.bytes;
     line.ops = outcome.ops;
-    line.faults = outcome.faults;
-    line.unknown = outcome.unknown;
+    line.faults = outcome.fault_count;
+    line.unknown = outcome.inconclusive_checks;
     line.peak_threads = stats.peak_threads;
     line.hash = format!("{:#018x}", stats.hash);
-    line.coverage = outcome.covered.clone();
-    line.edits = outcome.trial.edits();
+    line.coverage = outcome.coverage.clone();
+    line.edits = outcome.trial.to_lab_edits();
     line
 }
 
-/// Opens the report before any test runs, if the options name a report. Ends
-/// the process if the file is not writable.
+/// Opens the `LAB_REPORT` file, if any, before a test runs. Exits if it is not writable.
 pub(crate) fn open(options: &RunOptions) {
     let Some(path) = &options.report else { return };
     REPORT.with(|report| {
         report.get_or_insert_with(|| {
             let file = OpenOptions::new().create(true).append(true).open(path);
-            let opened = file.and_then(|file| Ok(ReportFile { key: take_key(path, &file)?, file }));
+            let opened = file.and_then(|file| {
+                Ok(ReportFile { grader_key: take_grader_key(path, &file)?, file })
+            });
             opened.unwrap_or_else(|error| exit_unwritable(path, &error))
         });
     });
@@ -66,12 +66,12 @@ pub(crate) fn open(options: &RunOptions) {
 
 /// Returns whether a grader reads the report, which must be [open]: only a grader sets a key.
 pub(crate) fn is_graded() -> bool {
-    REPORT.with(|report| report.as_ref().is_some_and(|report| report.key.is_some()))
+    REPORT.with(|report| report.as_ref().is_some_and(|report| report.grader_key.is_some()))
 }
 
 /// Takes the key from the report, and then keeps other processes from reading it in memory.
-fn take_key(path: &Path, report: &File) -> io::Result<Option<String>> {
-    Ok(line::take_key(path, report)?.inspect(|_| crate::platform::hide_memory()))
+fn take_grader_key(path: &Path, report: &File) -> io::Result<Option<String>> {
+    Ok(line::take_key(path, report)?.inspect(|_| crate::platform::disable_memory_dumps()))
 }
 
 /// Adds a run to the report. Each line is a single write in append mode, so
@@ -79,7 +79,7 @@ fn take_key(path: &Path, report: &File) -> io::Result<Option<String>> {
 pub(crate) fn append(outcome: &Outcome) {
     let Some(path) = &outcome.options.report else { return };
     let write = |report: &mut ReportFile| {
-        let line = result_line(outcome).text(report.key.as_deref());
+        let line = result_line(outcome).text(report.grader_key.as_deref());
         report.file.write_all(line.as_bytes())
     };
     let written = REPORT.with(|report| report.as_mut().map_or(Ok(()), write));
@@ -101,18 +101,17 @@ fn exit_unwritable(path: &Path, error: &io::Error) -> ! {
 pub(crate) struct Summary {
     runs: u64,
     failures: u64,
-    unknown: u64,
+    inconclusive: u64,
     warnings: u64,
     lab_time: Duration,
     cpu: Duration,
 }
 
 impl Summary {
-    /// Counts one run.
     pub(crate) fn add(&mut self, outcome: &Outcome) {
         self.runs += 1;
         self.failures += u64::from(outcome.failure().is_some());
-        self.unknown += outcome.unknown;
+        self.inconclusive += outcome.inconclusive_checks;
         self.warnings += outcome.warnings.len() as u64;
         self.lab_time += outcome.run.stats.lab_time;
         self.cpu += outcome.run.stats.cpu;
@@ -126,7 +125,7 @@ impl Summary {
         format!(
             "summary test={} runs={} failures={} unknown={} warnings={} virtual_s={lab:.1} \
              cpu_s={cpu:.3} virtual_s_per_cpu_s={speed:.0}\n",
-            name.path, self.runs, self.failures, self.unknown, self.warnings
+            name.path, self.runs, self.failures, self.inconclusive, self.warnings
         )
     }
 }

@@ -14,8 +14,8 @@ labrt::trace_events! {
     Leads = "leads" { peer: usize }
 }
 
-/// Returns a recorder that also gives the new leaders to `record`. It asks a server at each of its
-/// calls, because a candidate calls its peers, and so does a new leader.
+/// Wraps `record` to add leader changes. Polls a server whenever it sends an RPC, because both
+/// candidates and new leaders call their peers.
 pub(crate) fn recorder(context: Context, mut record: Recorder) -> Recorder {
     let mut leaders = BTreeSet::new();
     let mut can_ask = true;

@@ -12,7 +12,7 @@ const RESTART_ENV_VAR: &str = "TESTER_OWN_LOGGER";
 
 /// Returns whether the code under test installs a logger. An ignored `try_init` result causes no
 /// panic and no restart, so this also searches the sources.
-pub(super) fn is_expected() -> bool {
+pub(super) fn user_code_installs_logger() -> bool {
     std::env::var_os(RESTART_ENV_VAR).is_some() || slips::has_own_logger()
 }
 
@@ -27,14 +27,15 @@ pub(super) fn restart_on_conflict() {
     let next = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
         // Code that ignores the error still sets its level, and may then miss its lines.
-        if errors.iter().any(|text| message(info).contains(text)) || log::max_level() != level {
+        if errors.iter().any(|text| panic_message(info).contains(text)) || log::max_level() != level
+        {
             restart_binary();
         }
         next(info);
     }));
 }
 
-fn message<'a>(info: &'a PanicHookInfo<'_>) -> &'a str {
+fn panic_message<'a>(info: &'a PanicHookInfo<'_>) -> &'a str {
     info.payload().downcast_ref::<String>().map_or("", String::as_str)
 }
 

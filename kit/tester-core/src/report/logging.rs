@@ -91,13 +91,11 @@ fn remember_topic(record: &Record<'_>) {
 /// The number of bytes of debug lines that a bundle keeps.
 pub(crate) const TAIL_BYTES: usize = 8 << 20;
 
-/// Returns the time since the start of the run. Reading the time does not affect
-/// the run.
+/// Returns the time since the start of the run, without side effects.
 fn since_start() -> Duration {
     labrt::time::peek().saturating_sub(START_TIME.get())
 }
 
-/// Keeps a line for a bundle.
 fn capture_line(bytes: &[u8]) {
     if labrt::replaying() {
         let t = since_start().as_nanos() as u64;
@@ -118,14 +116,11 @@ fn capture_line(bytes: &[u8]) {
     }
 }
 
-/// The logger of the process. It keeps the lines of a replay for the bundle,
-/// and shows all other lines. The lowest level of the kept lines can differ
-/// from the lowest level of the shown lines.
+/// Captures a replay's lines for the bundle, and shows all others. Each has its own log level.
 struct TestLogger {
     /// The lowest level that `VERBOSE` shows.
     verbose: LevelFilter,
-    /// Whether the shown lines are written immediately.
-    streams: bool,
+    prints_immediately: bool,
 }
 
 impl Log for TestLogger {
@@ -147,7 +142,7 @@ impl Log for TestLogger {
         let is_new = if replaying { !labrt::beside::is_repeated() } else { !IS_MUTED.get() };
         if is_new && (record.level() <= self.verbose || RUST_LOG.matches(record)) {
             let line = line(since_start(), record);
-            if self.streams {
+            if self.prints_immediately {
                 printing::to_stderr(line);
             } else {
                 outside_run(|| {
@@ -181,10 +176,11 @@ pub(crate) fn install(options: &RunOptions) {
 fn try_install(options: &RunOptions) -> bool {
     // Many environments set `RUST_LOG` for other programs, so it must not make a test fail.
     let is_optional = options.verbose == 0 && options.bundle.is_none();
-    if is_optional && logger_conflict::is_expected() {
+    if is_optional && logger_conflict::user_code_installs_logger() {
         return false;
     }
-    let logger = TestLogger { verbose: verbose_level(options), streams: is_streaming(options) };
+    let logger =
+        TestLogger { verbose: verbose_level(options), prints_immediately: is_streaming(options) };
     if log::set_boxed_logger(Box::new(logger)).is_err() {
         if is_optional {
             return false;
@@ -214,7 +210,7 @@ fn set_level(level: LevelFilter) {
 
 /// Runs `work` without showing the lines that would be written immediately. Their arguments are
 /// still evaluated, as in a replay. A test with such lines runs alone.
-pub(crate) fn muted<T>(options: &RunOptions, work: impl FnOnce() -> T) -> T {
+pub(crate) fn run_muted<T>(options: &RunOptions, work: impl FnOnce() -> T) -> T {
     IS_MUTED.with(|is_muted| *is_muted = is_streaming(options));
     let result = work();
     IS_MUTED.with(|is_muted| *is_muted = false);
@@ -234,8 +230,7 @@ fn verbose_level(options: &RunOptions) -> LevelFilter {
     }
 }
 
-/// Returns whether a run keeps its lines for a bundle. This is necessary in
-/// real time, because there a failed run cannot be repeated.
+/// Returns whether a run must capture its own log, because real time allows no replay.
 pub(crate) fn captures_tail(options: &RunOptions) -> bool {
     options.bundle.is_some() && options.config.clock == Clock::Real
 }
@@ -260,7 +255,7 @@ impl Drop for TailCapture {
 
 /// Starts to write the lines of a replay to this file. The caller has [`LEVEL_LOCK`] to itself.
 /// Without `has_all_levels`, the replay has only the lines that the first run had.
-pub(crate) fn record(log: Tail, has_all_levels: bool) -> Recording {
+pub(crate) fn start_recording(log: Tail, has_all_levels: bool) -> Recording {
     REPLAY_LOG.with(|recorded| *recorded = Some(log));
     RECORDS_ALL_LEVELS.with(|records| *records = has_all_levels);
     Recording(())
@@ -273,11 +268,9 @@ pub(crate) fn set_replay_capture(is_on: bool) {
     set_level(if has_all { LevelFilter::Trace } else { level(RunOptions::from_env()) });
 }
 
-/// A log that is being recorded.
 pub(crate) struct Recording(());
 
 impl Recording {
-    /// Ends the recording, and returns its lines.
     pub(crate) fn take(&self) -> Tail {
         REPLAY_LOG.with(Option::take).expect("a recording ends once")
     }

@@ -35,13 +35,13 @@ const END_MARGIN: Duration = Duration::from_micros(100);
 pub(crate) struct Window {
     pub(crate) from: Duration,
     pub(crate) until: Duration,
-    /// A long log makes each description slow. So all steps get one only for this many bytes at
-    /// the beginning, and for about as many before the end.
-    pub(crate) budget: usize,
+    /// Describing a long log is slow. So every step is sampled only for this many bytes at the
+    /// start, and for about as many before the end.
+    pub(crate) budget_bytes: usize,
     /// Whether a state is also read for each new role, because a page shows both together.
-    pub(crate) follows_roles: bool,
+    pub(crate) reads_on_role_change: bool,
     /// Whether to record [leader changes](super::leader_changes) too.
-    pub(crate) has_leaders: bool,
+    pub(crate) records_leaders: bool,
     /// Set only for a search.
     pub(crate) coverage: Option<Arc<Coverage>>,
 }
@@ -53,8 +53,8 @@ struct TrackedState {
     /// The first thread that has written since `text`, and whether there have been other steps.
     unread_write: Option<(u32, bool)>,
     /// The thread and the line of the lock that has hidden the state since `text`.
-    blocker: Option<(u32, Option<&'static Location<'static>>)>,
-    skipped: usize,
+    blocking_lock: Option<(u32, Option<&'static Location<'static>>)>,
+    skipped_writes: usize,
     /// Whether the budget did not allow a reading after the latest write.
     is_over_budget: bool,
     /// The time of the first reading since `text` that found the state locked.
@@ -68,31 +68,33 @@ struct StateRecorder {
     window: Window,
     servers: BTreeMap<usize, TrackedState>,
     files: SourceFiles,
-    steps: usize,
+    write_count: usize,
     budget: Budget,
 }
 
-/// Returns a recorder that also gives the states to `record`.
+/// Wraps `record` to add state changes.
 pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
-    if window.has_leaders {
+    if window.records_leaders {
         record = super::leader_changes::recorder(context.clone(), record);
     }
-    let budget = Budget::new(window.budget);
+    let budget = Budget::new(window.budget_bytes);
     let effect = "states were read only now and then";
     context.describe_detail(context.sampler().add_budget(&budget, effect));
     let files = SourceFiles::default();
     let mut states =
-        StateRecorder { context, window, servers: BTreeMap::new(), files, steps: 0, budget };
+        StateRecorder { context, window, servers: BTreeMap::new(), files, write_count: 0, budget };
     let end = states.window.until.saturating_sub(END_MARGIN).as_nanos() as u64;
     Box::new(move |moment| {
         if moment.event.kind.name() == Change::KIND.name() {
             return states.on_noted_change(moment, &mut record);
         }
         record(moment);
-        if states.window.follows_roles && matches!(moment.event.kind.name(), "role" | "view_role") {
+        if states.window.reads_on_role_change
+            && matches!(moment.event.kind.name(), "role" | "view_role")
+        {
             states.on_role_change(moment, &mut record);
         }
-        // Before the end, `changed_by` and `needing_final_read` ignore all other kinds.
+        // Before the end, `servers_changed_by` and `needing_final_read` ignore all other kinds.
         let kind = moment.event.kind.name();
         if moment.event.nanos < end
             && !matches!(kind, "wrote" | "started" | "fault_add_server" | "stopping")
@@ -100,8 +102,8 @@ pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -
             return;
         }
         let Some(step) = to_step(moment) else { return };
-        for peer in states.changed_by(&step) {
-            if states.is_due(peer, moment.event) {
+        for peer in states.servers_changed_by(&step) {
+            if states.should_read(peer, moment.event) {
                 states.record_state(peer, moment, &mut record);
             }
         }
@@ -114,8 +116,7 @@ pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -
 }
 
 impl StateRecorder {
-    /// Returns the servers that may have a new state after this step.
-    fn changed_by(&mut self, step: &Step<'_>) -> Vec<usize> {
+    fn servers_changed_by(&mut self, step: &Step<'_>) -> Vec<usize> {
         match (step.what, step.server) {
             (What::Started { .. } | What::Listen { .. }, Some(server)) => vec![server as usize],
             (What::Wrote, Some(server)) if self.files.is_user_code(step) => vec![server as usize],
@@ -148,7 +149,7 @@ impl StateRecorder {
     fn on_role_change(&mut self, moment: &Moment<'_>, record: &mut Recorder) {
         let Some(peer) = moment.server else { return };
         let Some(tracked) = self.servers.get_mut(&peer) else { return };
-        tracked.skipped = tracked.text.len();
+        tracked.skipped_writes = tracked.text.len();
         if tracked.unread_write.is_some() {
             self.record_state(peer, moment, record);
         }
@@ -157,7 +158,7 @@ impl StateRecorder {
     /// Reads a state after [`note_change`](crate::note_change), without blaming that call site.
     fn on_noted_change(&mut self, moment: &Moment<'_>, record: &mut Recorder) {
         if let Some(peer) = moment.server
-            && self.is_due(peer, moment.event)
+            && self.should_read(peer, moment.event)
         {
             let event = Event { site: None, ..*moment.event };
             self.record_state(peer, &Moment { event: &event, ..*moment }, record);
@@ -169,23 +170,23 @@ impl StateRecorder {
     }
 
     /// Notes that a thread may have changed a server, and returns whether to read its state.
-    fn is_due(&mut self, peer: usize, event: &Event) -> bool {
+    fn should_read(&mut self, peer: usize, event: &Event) -> bool {
         let now = Duration::from_nanos(event.nanos);
         let is_at_end = self.is_at_end(now);
-        self.steps += 1;
+        self.write_count += 1;
         let tracked = self.servers.entry(peer).or_default();
-        tracked.skipped += 1;
+        tracked.skipped_writes += 1;
         let size = tracked.text.len();
         let is_due = is_at_end
-            || tracked.skipped * BYTES_PER_STEP > size
+            || tracked.skipped_writes * BYTES_PER_STEP > size
             || self.can_afford(peer, size, event.nanos);
         let tracked = self.servers.entry(peer).or_default();
         tracked.is_over_budget |= !is_due;
         if let Some(coverage) = &self.window.coverage {
-            if event.nanos < *coverage.range.start() && !coverage.is_focused {
-                coverage.last_writes.with(|last| last.insert(peer, self.steps));
-            } else if !is_due && coverage.range.contains(&event.nanos) {
-                coverage.skipped.with(|servers| servers.insert(peer));
+            if event.nanos < *coverage.range_nanos.start() && !coverage.reserves_budget {
+                coverage.last_writes.with(|last| last.insert(peer, self.write_count));
+            } else if !is_due && coverage.range_nanos.contains(&event.nanos) {
+                coverage.over_budget.with(|servers| servers.insert(peer));
             }
         }
         let (first, is_mixed) = tracked.unread_write.get_or_insert((event.thread, false));
@@ -193,25 +194,24 @@ impl StateRecorder {
         is_due
     }
 
-    /// Returns whether the budget allows reading a state of this size.
     fn can_afford(&self, peer: usize, size: usize, nanos: u64) -> bool {
         let now = Duration::from_nanos(nanos);
         let mut until = self.window.until;
-        if let Some(focus) = self.focus() {
-            if nanos < *focus.range.start() {
-                return focus.last_writes.with(|last| last.get(&peer) == Some(&self.steps));
+        if let Some(focus) = self.focused_coverage() {
+            if nanos < *focus.range_nanos.start() {
+                return focus.last_writes.with(|last| last.get(&peer) == Some(&self.write_count));
             }
-            if focus.range.contains(&nanos) {
-                until = until.min(Duration::from_nanos(*focus.range.end()));
+            if focus.range_nanos.contains(&nanos) {
+                until = until.min(Duration::from_nanos(*focus.range_nanos.end()));
             }
         }
         let projected =
-            (self.steps * size) as f64 * until.saturating_sub(now).div_duration_f64(now);
-        (projected as usize) < self.window.budget || self.budget.allows(1, || now)
+            (self.write_count * size) as f64 * until.saturating_sub(now).div_duration_f64(now);
+        (projected as usize) < self.window.budget_bytes || self.budget.allows(1, || now)
     }
 
-    fn focus(&self) -> Option<&Coverage> {
-        self.window.coverage.as_deref().filter(|coverage| coverage.is_focused)
+    fn focused_coverage(&self) -> Option<&Coverage> {
+        self.window.coverage.as_deref().filter(|coverage| coverage.reserves_budget)
     }
 
     /// Records the state of a server if it has changed, and once at the end in any case.
@@ -232,22 +232,24 @@ impl StateRecorder {
             None => labrt::sync::blocker().map(|(thread, site)| (thread, Some(site))),
         };
         if let Some((_, is_mixed)) = &mut tracked.unread_write {
-            *is_mixed |= lock.is_none() || tracked.blocker.is_some_and(|known| Some(known) != lock);
+            *is_mixed |=
+                lock.is_none() || tracked.blocking_lock.is_some_and(|known| Some(known) != lock);
         }
-        tracked.blocker = lock;
+        tracked.blocking_lock = lock;
         let is_mixed = tracked.unread_write.is_some_and(|(_, is_mixed)| is_mixed);
         if let Some(coverage) = &self.window.coverage {
-            if std::mem::take(&mut tracked.is_over_budget) && coverage.range.contains(&nanos) {
-                coverage.skipped.with(|servers| servers.insert(peer));
+            if std::mem::take(&mut tracked.is_over_budget) && coverage.range_nanos.contains(&nanos)
+            {
+                coverage.over_budget.with(|servers| servers.insert(peer));
             }
             if let (Some(since), Some(text)) = (tracked.locked_since, &state)
-                && since <= *coverage.range.end()
-                && nanos >= *coverage.range.start()
+                && since <= *coverage.range_nanos.end()
+                && nanos >= *coverage.range_nanos.start()
                 && is_mixed
                 && !tracked.text.is_empty()
                 && tracked.text != *text
             {
-                coverage.locked.with(|servers| servers.insert(peer));
+                coverage.locked_servers.with(|servers| servers.insert(peer));
             }
         }
         let Some(text) = state else {
@@ -264,7 +266,7 @@ impl StateRecorder {
             record(&Moment { event: &event, origin: Origin::Event, text: Some(&text), ..*moment });
         }
         *tracked = TrackedState { text, is_final, ..TrackedState::default() };
-        if self.focus().is_none_or(|focus| nanos >= *focus.range.start()) {
+        if self.focused_coverage().is_none_or(|focus| nanos >= *focus.range_nanos.start()) {
             self.budget.spend(size);
         }
     }

@@ -10,7 +10,7 @@ use record::chapter::{self, FOLDER};
 /// # Panics
 ///
 /// If the list is malformed.
-pub(crate) fn parse(list: &str) -> Vec<Rule> {
+pub(crate) fn parse_rules(list: &str) -> Vec<Rule> {
     let parse_item = |item: &str| -> Option<Vec<Rule>> {
         let (chapter, numbers) = item.split_once(':')?;
         numbers.split(',').map(|number| Some(Rule::new(chapter, number.parse().ok()?))).collect()
@@ -22,30 +22,30 @@ pub(crate) fn parse(list: &str) -> Vec<Rule> {
 }
 
 /// Returns the rule with a name such as `raft-2a:1`.
-pub(crate) fn rule(name: &str) -> Option<Rule> {
+pub(crate) fn parse_rule(name: &str) -> Option<Rule> {
     let (chapter, number) = name.split_once(':')?;
     Some(Rule::new(chapter, number.parse().ok()?))
 }
 
 /// Returns a message that a rule such as `paxos:3` is broken, quoting the rule.
 pub fn broken(name: &str) -> String {
-    quote(name, None, "is")
+    format_broken_rule(name, None, "is")
 }
 
 /// Like [`broken`], but quotes only the sentence with this index.
 pub fn broken_sentence(name: &str, sentence: usize) -> String {
-    quote(name, Some(sentence), "is")
+    format_broken_rule(name, Some(sentence), "is")
 }
 
 /// Like [`broken_sentence`], but for a hint: says only that the rule may be broken.
 #[doc(hidden)]
 pub fn suspected_sentence(name: &str, sentence: usize) -> String {
-    quote(name, Some(sentence), "may be")
+    format_broken_rule(name, Some(sentence), "may be")
 }
 
-fn quote(name: &str, sentence: Option<usize>, verb: &str) -> String {
-    let Some(rule) = rule(name) else { return format!("the rule that {name} {verb} broken") };
-    match text(&rule) {
+fn format_broken_rule(name: &str, sentence: Option<usize>, verb: &str) -> String {
+    let Some(rule) = parse_rule(name) else { return format!("the rule that {name} {verb} broken") };
+    match rule_text(&rule) {
         Some(text) => {
             let part = sentence.and_then(|index| text.split_inclusive(". ").nth(index));
             format!("rule {} {verb} broken: {}", rule.number, part.unwrap_or(&text).trim_end())
@@ -55,7 +55,7 @@ fn quote(name: &str, sentence: Option<usize>, verb: &str) -> String {
 }
 
 /// Returns the text of a rule, if a folder above the running test has its chapter.
-pub(crate) fn text(rule: &Rule) -> Option<String> {
+pub(crate) fn rule_text(rule: &Rule) -> Option<String> {
     let here = std::env::current_dir().ok()?;
     let read = |root: &Path| std::fs::read_to_string(root.join(chapter_path(rule))).ok();
     find_rule(&here.ancestors().find_map(read)?, rule.number)
@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_item_is_one_line_of_its_section() {
+    fn find_rule_returns_one_line_without_links() {
         let chapter = "1. Read.\n## The rules\n\n1. Vote\n   *once*.\n10. See [a](b) and [c](d).\n\n\
                        Text.\n## Questions\n2. Why?\n";
         assert_eq!(find_rule(chapter, 1).as_deref(), Some("Vote *once*."));
@@ -122,7 +122,6 @@ mod tests {
         assert_eq!(labs, expected);
     }
 
-    /// Calls `visit` with each Rust file in the tests of the labs.
     fn visit_test_files(folder: &Path, visit: &mut impl FnMut(&Path, &str)) {
         const NON_LAB_DIRS: [&str; 6] = ["kit", "course", "scripts", "labrpc", "target", ".git"];
         for path in std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()) {
@@ -136,7 +135,7 @@ mod tests {
     }
 
     /// Returns the list of rules in the code between the names of two tests.
-    fn list_after_name(code: &str) -> Option<&str> {
+    fn cited_rules(code: &str) -> Option<&str> {
         let (_, list) = code.split_once("rules = \"").or(code.split_once("checks_rules(\""))?;
         list.split('"').next()
     }
@@ -149,9 +148,9 @@ mod tests {
             for pair in pieces.windows(2).filter(|pair| pair[1].starts_with([',', '('])) {
                 let name = pair[0].rsplit([' ', '(']).next().unwrap();
                 let test = format!("{}: {name}_X", path.display());
-                let rules = parse(list_after_name(pair[1]).unwrap_or_default());
+                let rules = parse_rules(cited_rules(pair[1]).unwrap_or_default());
                 faults.extend(rules.is_empty().then(|| format!("{test} names no rule")));
-                let lacking = rules.iter().filter(|rule| text(rule).is_none());
+                let lacking = rules.iter().filter(|rule| rule_text(rule).is_none());
                 faults.extend(lacking.map(|rule| format!("{test}: no chapter has {rule:?}")));
                 tests += 1;
             }

@@ -11,7 +11,7 @@ use super::Rules;
 use super::step::{Broken, Kind, Origin, Site, Step};
 
 /// The number of a server's latest steps whose handlers may still reply.
-const MAX_UNREPLIED: usize = 8;
+const MAX_UNREPLIED_STEPS: usize = 8;
 
 /// After this many failed reads, the servers are assumed to have no view.
 const MAX_FAILED_READS: u32 = 100;
@@ -33,11 +33,10 @@ pub(crate) enum Event {
     Stop,
 }
 
-/// Why a monitor stops checking.
 pub(super) enum StopReason {
     Broken(&'static str, Broken),
     /// A view must be wrong, for this reason.
-    Impossible(String),
+    InvalidView(String),
     NoViews,
     OverBudget,
 }
@@ -48,13 +47,13 @@ pub(super) trait Monitor: Send {
     fn on_event(&mut self, id: usize, event: Event) -> Result<(), StopReason>;
 
     /// Returns the name of a rule if no server has shown a view.
-    fn unused_rule(&self) -> Option<&'static str>;
+    fn unchecked_rule(&self) -> Option<&'static str>;
 }
 
 /// What the rules know of all servers of the cluster.
 pub struct Servers<'a, V> {
     all: &'a [Server<V>],
-    read: &'a ReadView<V>,
+    read_view: &'a ReadView<V>,
     has_failed: &'a HasFailed,
 }
 
@@ -62,17 +61,16 @@ struct Server<V> {
     view: Option<Arc<V>>,
     lifecycle: Lifecycle,
     /// The latest steps, with the numbers of their threads.
-    unreplied: VecDeque<(u32, Step<V>)>,
+    unreplied_steps: VecDeque<(u32, Step<V>)>,
     /// The thread and call site of a save whose step has not ended.
-    saved: Option<(u32, Site)>,
-    /// Where the server has last read its saved state.
-    loaded: Option<Site>,
-    /// The verdict on the step during whose save the machine has failed.
-    interrupted: Option<Result<(), StopReason>>,
+    pending_save: Option<(u32, Site)>,
+    last_load_site: Option<Site>,
+    /// The verdict for the step that was saving when the machine failed.
+    interrupted_verdict: Option<Result<(), StopReason>>,
     /// In a recorded run: the latest step of each thread, even if it has not changed the view.
     thread_steps: BTreeMap<u32, Step<V>>,
     /// The latest of these steps whose handler has replied.
-    replied: Option<Step<V>>,
+    last_replied_step: Option<Step<V>>,
 }
 
 #[derive(Clone, Copy, PartialEq)]
@@ -85,7 +83,7 @@ enum Lifecycle {
     /// The server has crashed in the state of its latest view, or has never run.
     Down,
     /// The server has crashed, and its last steps were not observed.
-    DownUnseen,
+    DownWithMissedSteps,
 }
 
 impl<V: PartialEq> Servers<'_, V> {
@@ -110,10 +108,10 @@ impl<V: PartialEq> Servers<'_, V> {
         match self.all[server].lifecycle {
             Lifecycle::Running if (self.has_failed)(server) => false,
             Lifecycle::Running => {
-                (self.read)(server).is_some_and(|now| self.view(server) == Some(&now))
+                (self.read_view)(server).is_some_and(|now| self.view(server) == Some(&now))
             }
             Lifecycle::Down => true,
-            Lifecycle::Starting { .. } | Lifecycle::DownUnseen => false,
+            Lifecycle::Starting { .. } | Lifecycle::DownWithMissedSteps => false,
         }
     }
 
@@ -131,7 +129,7 @@ impl<V: PartialEq> Servers<'_, V> {
     /// these. It may have changed nothing. Only the replay of a failure knows such steps, so use
     /// the result only for [`Broken::or`].
     pub fn latest_reply(&self, since: Duration, except: &[usize]) -> Option<&Step<V>> {
-        let replies = self.all.iter().filter_map(|server| server.replied.as_ref());
+        let replies = self.all.iter().filter_map(|server| server.last_replied_step.as_ref());
         replies
             .filter(|step| step.time() >= since && !except.contains(&step.server))
             .max_by_key(|step| step.time())
@@ -147,7 +145,7 @@ impl<V> fmt::Debug for Servers<'_, V> {
 /// A cluster's invariants, and the latest views of its servers.
 pub(crate) struct ClusterMonitor<V, M> {
     pub(super) rules: Rules<V, M>,
-    read: ReadView<V>,
+    read_view: ReadView<V>,
     has_failed: HasFailed,
     /// The id of server 0.
     first_id: usize,
@@ -159,7 +157,7 @@ pub(crate) struct ClusterMonitor<V, M> {
 impl<V: PartialEq, M> ClusterMonitor<V, M> {
     pub(crate) fn new(
         rules: Rules<V, M>,
-        read: ReadView<V>,
+        read_view: ReadView<V>,
         has_failed: HasFailed,
         first_id: usize,
         count: usize,
@@ -167,15 +165,15 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
         let server = |_| Server {
             view: None,
             lifecycle: Lifecycle::Down,
-            unreplied: VecDeque::new(),
-            saved: None,
-            loaded: None,
-            interrupted: None,
+            unreplied_steps: VecDeque::new(),
+            pending_save: None,
+            last_load_site: None,
+            interrupted_verdict: None,
             thread_steps: BTreeMap::new(),
-            replied: None,
+            last_replied_step: None,
         };
         let servers = (0..count).map(server).collect();
-        ClusterMonitor { rules, read, has_failed, first_id, servers, failed_reads: Some(0) }
+        ClusterMonitor { rules, read_view, has_failed, first_id, servers, failed_reads: Some(0) }
     }
 
     /// Reads a server's view. Returns its step, if it has made one.
@@ -189,9 +187,9 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
             _ if (self.has_failed)(i) => return Ok(None),
             Lifecycle::Starting { missed_steps } => (Kind::Start, missed_steps),
             Lifecycle::Running => (Kind::Change, false),
-            Lifecycle::Down | Lifecycle::DownUnseen => return Ok(None),
+            Lifecycle::Down | Lifecycle::DownWithMissedSteps => return Ok(None),
         };
-        let Some(view) = (self.read)(i) else {
+        let Some(view) = (self.read_view)(i) else {
             self.failed_reads = self.failed_reads.map(|failed_reads| failed_reads + 1);
             return if self.failed_reads > Some(MAX_FAILED_READS) {
                 Err(StopReason::NoViews)
@@ -200,7 +198,7 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
             };
         };
         self.failed_reads = None;
-        let size = (self.rules.size)(&view);
+        let size = (self.rules.view_cost)(&view);
         if !self.rules.budget.allows(size, labrt::time::peek) {
             return Err(StopReason::OverBudget);
         }
@@ -225,23 +223,23 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
     }
 
     /// Returns a step of the calling thread from a server's latest view to this one.
-    fn step_to(&self, i: usize, after: Arc<V>, lock: Site, saved: Option<Site>) -> Step<V> {
+    fn build_step(&self, i: usize, after: Arc<V>, lock: Site, saved: Option<Site>) -> Step<V> {
         let before = self.servers[i].view.clone();
         let origin = Origin::capture(self.first_id + i, Some(lock), saved);
         Step { server: i, kind: Kind::Change, follows_gap: false, before, after, origin }
     }
 
-    fn all(&self) -> Servers<'_, V> {
-        Servers { all: &self.servers, read: &self.read, has_failed: &self.has_failed }
+    fn all_servers(&self) -> Servers<'_, V> {
+        Servers { all: &self.servers, read_view: &self.read_view, has_failed: &self.has_failed }
     }
 
-    fn check_possible(&self, step: &Step<V>) -> Result<(), StopReason> {
+    fn sanity_check(&self, step: &Step<V>) -> Result<(), StopReason> {
         let Some(why) = (self.rules.sanity_check)(step.after(), self.servers.len()) else {
             return Ok(());
         };
         if step.before().is_none() {
-            let id = step.origin.id;
-            return Err(StopReason::Impossible(format!("the view of S{id} is impossible: {why}")));
+            let id = step.origin.server_id;
+            return Err(StopReason::InvalidView(format!("the view of S{id} is impossible: {why}")));
         }
         let broken = step.broke_in(why, |_| String::new());
         let broken = broken.or_wrong_view("it must show the state on which the server acts");
@@ -249,20 +247,21 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
     }
 
     fn evaluate(&self, step: &Step<V>) -> Result<(), StopReason> {
-        let servers = self.all();
-        let loaded = self.servers[step.server].loaded.filter(|_| step.origin.lock.is_none());
+        let servers = self.all_servers();
+        let load_site =
+            self.servers[step.server].last_load_site.filter(|_| step.origin.lock_site.is_none());
         self.rules.checks.iter().try_for_each(|(name, check)| {
-            check(&self.rules.memory, step, &servers)
-                .map_err(|it| StopReason::Broken(name, Broken { loaded, ..it }))
+            check(&self.rules.shared_state, step, &servers)
+                .map_err(|it| StopReason::Broken(name, Broken { load_site, ..it }))
         })
     }
 
     fn check(&mut self, step: &Step<V>) -> Result<(), StopReason> {
-        self.check_possible(step)?;
+        self.sanity_check(step)?;
         let verdict = self.evaluate(step);
-        (self.rules.remember)(&mut self.rules.memory, step);
-        match self.servers[step.server].interrupted.take_if(|_| step.kind == Kind::Start) {
-            // The start has only restored what that step has saved.
+        (self.rules.update_state)(&mut self.rules.shared_state, step);
+        match self.servers[step.server].interrupted_verdict.take_if(|_| step.kind == Kind::Start) {
+            // Blame the interrupted step: the restart only restored what it saved.
             Some(Err(cause)) if verdict.is_err() => Err(cause),
             _ => verdict,
         }
@@ -271,18 +270,19 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
     /// Checks the step that was saving when the machine failed. The save may have reached the disk.
     fn check_interrupted(&mut self, i: usize, lock: Site, saved: Site) {
         if self.servers[i].lifecycle == Lifecycle::Running
-            && self.servers[i].interrupted.is_none()
-            && let Some(view) = (self.read)(i)
+            && self.servers[i].interrupted_verdict.is_none()
+            && let Some(view) = (self.read_view)(i)
         {
-            let step = self.step_to(i, Arc::new(view), lock, Some(saved));
-            let verdict = self.check_possible(&step).and_then(|()| self.evaluate(&step));
-            self.servers[i].interrupted = Some(verdict);
+            let step = self.build_step(i, Arc::new(view), lock, Some(saved));
+            let verdict = self.sanity_check(&step).and_then(|()| self.evaluate(&step));
+            self.servers[i].interrupted_verdict = Some(verdict);
         }
     }
 
     /// Checks what a thread has done under a lock.
     fn on_unlock(&mut self, i: usize, thread: u32, lock: Site) -> Result<(), StopReason> {
-        let saved = self.servers[i].saved.filter(|&(its, _)| its == thread).map(|(_, site)| site);
+        let saved =
+            self.servers[i].pending_save.filter(|&(its, _)| its == thread).map(|(_, site)| site);
         if let Some(saved) = saved
             && (self.has_failed)(i)
         {
@@ -292,18 +292,18 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
         if labrt::trace::is_recorded()
             && let Some(view) = self.servers[i].view.clone()
         {
-            let latest = step.clone().unwrap_or_else(|| self.step_to(i, view, lock, saved));
+            let latest = step.clone().unwrap_or_else(|| self.build_step(i, view, lock, saved));
             let thread_steps = &mut self.servers[i].thread_steps;
             thread_steps.insert(thread, latest);
-            if thread_steps.len() > MAX_UNREPLIED {
+            if thread_steps.len() > MAX_UNREPLIED_STEPS {
                 thread_steps.pop_first();
             }
         }
         let Some(step) = step else { return Ok(()) };
         self.check(&step)?;
-        self.servers[i].saved = None;
-        let unreplied = &mut self.servers[i].unreplied;
-        if unreplied.len() == MAX_UNREPLIED {
+        self.servers[i].pending_save = None;
+        let unreplied = &mut self.servers[i].unreplied_steps;
+        if unreplied.len() == MAX_UNREPLIED_STEPS {
             unreplied.pop_front();
         }
         unreplied.extend((step.kind == Kind::Change).then_some((thread, step)));
@@ -318,35 +318,38 @@ impl<V: PartialEq + Send + Sync, M: Send> Monitor for ClusterMonitor<V, M> {
         };
         match event {
             Event::Boot => {
-                let missed_steps = self.servers[i].lifecycle == Lifecycle::DownUnseen;
+                let missed_steps = self.servers[i].lifecycle == Lifecycle::DownWithMissedSteps;
                 self.servers[i].lifecycle = Lifecycle::Starting { missed_steps };
                 self.read_step(i, None, None)?.map_or(Ok(()), |step| self.check(&step))?;
             }
             Event::Thread(thread, What::Unlock(lock)) => self.on_unlock(i, thread, lock)?,
-            Event::Thread(thread, What::Save(site)) => self.servers[i].saved = Some((thread, site)),
-            Event::Thread(_, What::Load(site)) => self.servers[i].loaded = Some(site),
+            Event::Thread(thread, What::Save(site)) => {
+                self.servers[i].pending_save = Some((thread, site));
+            }
+            Event::Thread(_, What::Load(site)) => self.servers[i].last_load_site = Some(site),
             Event::Thread(thread, What::Reply) => {
                 if let Some(step) = self.servers[i].thread_steps.remove(&thread) {
-                    self.servers[i].replied = Some(step);
+                    self.servers[i].last_replied_step = Some(step);
                 }
                 let is_its = |(its, _): &(u32, _)| *its == thread;
-                while let Some(at) = self.servers[i].unreplied.iter().position(is_its) {
-                    let (_, step) = self.servers[i].unreplied.remove(at).expect("it is there");
+                while let Some(at) = self.servers[i].unreplied_steps.iter().position(is_its) {
+                    let (_, step) =
+                        self.servers[i].unreplied_steps.remove(at).expect("it is there");
                     self.check(&Step { kind: Kind::Reply, ..step })?;
                 }
             }
             Event::Thread(..) => {}
             Event::Stop => {
-                let is_known = self.all().is_known(i);
+                let is_known = self.all_servers().is_known(i);
                 self.servers[i].lifecycle =
-                    if is_known { Lifecycle::Down } else { Lifecycle::DownUnseen };
-                self.servers[i].unreplied.clear();
+                    if is_known { Lifecycle::Down } else { Lifecycle::DownWithMissedSteps };
+                self.servers[i].unreplied_steps.clear();
             }
         }
         Ok(())
     }
 
-    fn unused_rule(&self) -> Option<&'static str> {
+    fn unchecked_rule(&self) -> Option<&'static str> {
         self.failed_reads?;
         self.rules.checks.first().map(|(name, _)| *name)
     }

@@ -12,68 +12,72 @@ use super::monitor::ReadView;
 use super::{Broken, Rules, Servers, Step};
 use crate::run::budget::Budget;
 use crate::run::context::Context;
-use crate::run::difference::{changes, excerpts};
+use crate::run::difference::{changed_fields, excerpts};
 use crate::run::locks::Shared;
 
-/// A cluster's initial budget for formatted states.
-const INITIAL_BYTES: usize = 100_000;
+const INITIAL_BUDGET_BYTES: usize = 100_000;
 
 /// The same in the replay of a course's test, which looks for the first index that differs.
-const REPLAY_BYTES: usize = 3_000_000;
+const REPLAY_BUDGET_BYTES: usize = 3_000_000;
 
 /// The bytes that each step adds to the budget.
 const BYTES_PER_STEP: usize = 2;
 
-/// Gets the index that a replica has applied, and its state.
+/// A callback that receives a replica's applied index and state.
 pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
 
 /// A replica's applied index and state, or `None` if over budget. Most views of a long run are
 /// `None`; these compare equal, so they trigger no check.
 type ReplicaView = Option<(u64, String)>;
 
-/// For each index, the first step that has shown its state, and all servers that have.
+/// For each index, the first step that reported a state, and all servers that reported one.
 type History = BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>;
 
 /// Formats states within the budget.
 #[derive(Default)]
 struct StateFormatter {
     budget: Budget,
-    /// The length of the latest text.
     last_length: usize,
-    /// For each index with a text, the servers that have shown it.
-    shown: BTreeMap<u64, Vec<usize>>,
+    /// For each sampled index, the servers that were sampled.
+    sampled_servers: BTreeMap<u64, Vec<usize>>,
     /// For each server, the latest index at which the budget was not enough.
-    skipped: BTreeMap<usize, u64>,
+    last_skipped_index: BTreeMap<usize, u64>,
 }
 
 impl StateFormatter {
-    fn text(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
-        self.budget.earn(BYTES_PER_STEP);
+    fn sample_state(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
+        self.budget.grant(BYTES_PER_STEP);
         // Sampling the same index later would blame a step that changed nothing.
-        if self.skipped.get(&server) == Some(&index) {
+        if self.last_skipped_index.get(&server) == Some(&index) {
             return None;
         }
-        let text = self.write(server, index, state);
-        self.skipped.extend(text.is_none().then_some((server, index)));
+        let text = self.format_within_budget(server, index, state);
+        self.last_skipped_index.extend(text.is_none().then_some((server, index)));
         text
     }
 
-    fn write(&mut self, server: usize, index: u64, state: &dyn Debug) -> Option<String> {
+    fn format_within_budget(
+        &mut self,
+        server: usize,
+        index: u64,
+        state: &dyn Debug,
+    ) -> Option<String> {
         let left = self.budget.remaining();
-        let is_due = self.shown.get(&index).is_some_and(|servers| !servers.contains(&server));
+        let is_due =
+            self.sampled_servers.get(&index).is_some_and(|servers| !servers.contains(&server));
         if !is_due && !self.budget.allows(self.last_length + 1, labrt::time::peek) {
             return None;
         }
-        // A wrong state may be longer than the right one, but not without a limit.
+        // A diverged state may be longer than the correct one, but its length must stay bounded.
         let mut text = BoundedString(
             String::new(),
-            if is_due { 3 * INITIAL_BYTES + self.budget.earned() } else { left },
+            if is_due { 3 * INITIAL_BUDGET_BYTES + self.budget.granted() } else { left },
         );
         let is_whole = write!(text, "{state:?}").is_ok();
         self.budget.spend(text.0.len());
         self.last_length = if is_whole { text.0.len() } else { 2 * text.1 };
-        if is_due || is_whole && !self.shown.contains_key(&index) {
-            self.shown.entry(index).or_default().push(server);
+        if is_due || is_whole && !self.sampled_servers.contains_key(&index) {
+            self.sampled_servers.entry(index).or_default().push(server);
         }
         is_whole.then_some(text.0)
     }
@@ -90,29 +94,29 @@ impl Write for BoundedString {
 }
 
 /// Returns the rule under this name, and the function that reads its views with `show`.
-pub(crate) fn rule(
+pub(crate) fn agreement_invariant(
     context: &Context,
     name: &'static str,
     show: impl Fn(usize, Show<'_>) + Send + 'static,
 ) -> (Rules<ReplicaView, History>, ReadView<ReplicaView>) {
     // If a violation ends the run, a replay must not find it earlier than the first run did.
-    let is_thorough = labrt::replaying() && context.checks().is_lenient();
-    let budget = Budget::new(if is_thorough { REPLAY_BYTES } else { INITIAL_BYTES });
+    let is_thorough = labrt::replaying() && context.checks().warns_only();
+    let budget = Budget::new(if is_thorough { REPLAY_BUDGET_BYTES } else { INITIAL_BUDGET_BYTES });
     let effect = "replicas were compared only now and then";
     context.describe_detail(context.sampler().add_budget(&budget, effect));
     let formatter = Shared::new(StateFormatter { budget, ..StateFormatter::default() });
     let read = move |server| {
         let mut view = None;
         show(server, &mut |index, state| {
-            let state = formatter.with(|formatter| formatter.text(server, index, state));
+            let state = formatter.with(|formatter| formatter.sample_state(server, index, state));
             view = Some(state.map(|state| (index, state)));
         });
         view
     };
-    (Rules::new(History::new()).rule(name, replicas_agree).remember(remember), Box::new(read))
+    (Rules::new(History::new()).rule(name, replicas_agree).remember(update_history), Box::new(read))
 }
 
-fn remember(history: &mut History, step: &Step<ReplicaView>) {
+fn update_history(history: &mut History, step: &Step<ReplicaView>) {
     if let Some((index, _)) = step.after() {
         history.entry(*index).or_insert_with(|| (step.clone(), Vec::new())).1.push(step.server);
     }
@@ -127,7 +131,7 @@ fn replicas_agree(
     let Some((first, _)) = history.get(index) else { return Ok(()) };
     let (_, earlier) = first.after().as_ref().expect("the memory has only steps with a state");
     let Some([theirs, ours]) = difference(earlier, state) else { return Ok(()) };
-    let (other, seconds) = (first.origin.id, first.origin.time.as_secs_f64());
+    let (other, seconds) = (first.origin.server_id, first.origin.time.as_secs_f64());
     let mut text = format!(
         "at index {index} it has {ours}, but S{other} had {theirs} there, at {seconds:.3} s"
     );
@@ -141,7 +145,7 @@ fn replicas_agree(
         Some((index, state)) => format!("index {index}: {state}"),
         None => "(not read)".to_owned(),
     });
-    Err(Broken { diverged: true, ..broken }.or_wrong_view(
+    Err(Broken { is_divergence: true, ..broken }.or_wrong_view(
         "`show_replica` must show nothing local, and an index that changes together with the state",
     ))
 }
@@ -155,8 +159,8 @@ fn difference(one: &str, other: &str) -> Option<[String; 2]> {
     if one == other {
         return None;
     }
-    // `changes` ignores time values, but replicas must agree on those too.
-    let Some(change) = changes(&one, &other).into_iter().next() else {
+    // `changed_fields` ignores time values, but replicas must agree on those too.
+    let Some(change) = changed_fields(&one, &other).into_iter().next() else {
         return Some(excerpts([&one, &other]));
     };
     let path = change.path;

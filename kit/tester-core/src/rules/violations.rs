@@ -11,14 +11,14 @@ use record::{Breach, FailureKind, Finding, Rule};
 
 use super::handbook;
 use super::monitor::{ClusterMonitor, Event, Monitor, StopReason};
-use super::step::{Alternative, Broken};
+use super::step::{Broken, OtherCause};
 use crate::run::context::Context;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::output::Warning;
 
 /// The number of characters that a report keeps at each end of a view or a message.
-const EDGE_CHARS: usize = 150;
+const HEAD_TAIL_CHARS: usize = 150;
 
 /// Follows each verdict that rests on views, because the tester cannot check them.
 pub(crate) const VIEW_CAVEAT: &str =
@@ -30,21 +30,17 @@ pub(crate) struct Checks(Shared<State>);
 
 #[derive(Default)]
 struct State {
-    /// The numbered rules that the test checks.
     cited_rules: Vec<Rule>,
     monitors: Vec<Box<dyn Monitor>>,
-    /// Whether a violation is only a warning.
-    is_lenient: bool,
-    /// Whether only a replay compares the replicas.
-    defers_replicas: bool,
+    warns_only: bool,
+    defers_replica_check: bool,
     /// Caches whether a file is framework code, keyed by the address of its name.
     framework_cache: BTreeMap<usize, bool>,
     /// A rule that could not be checked, because the servers show no view.
-    unchecked: Option<&'static str>,
-    /// Whether some server has shown a view.
+    unchecked_rule: Option<&'static str>,
     has_view: bool,
     /// The violation and its report lines.
-    breach: Option<(Breach, Vec<String>)>,
+    violation: Option<(Breach, Vec<String>)>,
 }
 
 impl Context {
@@ -55,12 +51,11 @@ impl Context {
     ///
     /// If the list is malformed.
     pub fn checks_rules(&self, list: &str) {
-        let cited_rules = handbook::parse(list);
+        let cited_rules = handbook::parse_rules(list);
         self.checks().0.with(|state| state.cited_rules.extend(cited_rules));
     }
 
-    /// The rules passed to [`checks_rules`](Self::checks_rules).
-    pub(crate) fn rules(&self) -> Vec<Rule> {
+    pub(crate) fn cited_rules(&self) -> Vec<Rule> {
         self.checks().0.with(|state| state.cited_rules.clone())
     }
 
@@ -71,41 +66,40 @@ impl Context {
 
 impl Checks {
     /// Downgrades violations to warnings, because the course grades only what clients can see.
-    pub(crate) fn be_lenient(&self) {
-        self.0.with(|state| state.is_lenient = true);
+    pub(crate) fn downgrade_to_warnings(&self) {
+        self.0.with(|state| state.warns_only = true);
     }
 
-    pub(crate) fn is_lenient(&self) -> bool {
-        self.0.with(|state| state.is_lenient)
+    pub(crate) fn warns_only(&self) -> bool {
+        self.0.with(|state| state.warns_only)
     }
 
     /// Leaves the comparison of replicas to the replay of a failure, because it is slow.
-    pub(crate) fn defer_replicas(&self) {
-        self.0.with(|state| state.defers_replicas = true);
+    pub(crate) fn defer_replica_check(&self) {
+        self.0.with(|state| state.defers_replica_check = true);
     }
 
-    pub(crate) fn defers_replicas(&self) -> bool {
-        self.0.with(|state| state.defers_replicas)
+    pub(crate) fn defers_replica_check(&self) -> bool {
+        self.0.with(|state| state.defers_replica_check)
     }
 
-    /// Returns the violation and its report lines.
     pub(crate) fn violation(&self) -> Option<(Breach, Vec<String>)> {
-        self.0.with(|state| state.breach.clone())
+        self.0.with(|state| state.violation.clone())
     }
 
     /// Returns the hint to implement a state view, if no server has one.
     pub(crate) fn view_hint(&self) -> Option<String> {
         let rule = self.0.with(|state| {
             if state.has_view
-                || state.monitors.iter().any(|monitor| monitor.unused_rule().is_none())
+                || state.monitors.iter().any(|monitor| monitor.unchecked_rule().is_none())
             {
                 return None;
             }
             state
-                .unchecked
-                .or_else(|| state.monitors.iter().find_map(|monitor| monitor.unused_rule()))
+                .unchecked_rule
+                .or_else(|| state.monitors.iter().find_map(|monitor| monitor.unchecked_rule()))
         });
-        let page = handbook::chapter_path(&handbook::rule(rule?)?);
+        let page = handbook::chapter_path(&handbook::parse_rule(rule?)?);
         Some(format!("with a view, the tests could name the step that breaks a rule: see {page}"))
     }
 }
@@ -149,7 +143,7 @@ pub(crate) fn on_event(context: &Context, id: usize, event: Event) {
 fn handle_stop(context: &Context, end: StopReason) {
     match end {
         StopReason::Broken(rule, broken) => report_violation(context, rule, &broken),
-        StopReason::Impossible(why) => {
+        StopReason::InvalidView(why) => {
             context.warn(&format!("{why}; so the rules are not checked"));
         }
         StopReason::NoViews | StopReason::OverBudget => {}
@@ -159,7 +153,7 @@ fn handle_stop(context: &Context, end: StopReason) {
 impl State {
     /// Passes an event to the monitors, and removes one that stops.
     fn on_event(&mut self, id: usize, event: Event) -> Result<(), StopReason> {
-        if matches!(event, Event::Thread(_, What::Unlock(at) | What::Save(at)) if self.ignores(at))
+        if matches!(event, Event::Thread(_, What::Unlock(at) | What::Save(at)) if self.is_framework(at))
         {
             return Ok(());
         }
@@ -168,9 +162,9 @@ impl State {
         let Some((at, Err(end))) = results.find(|(_, result)| result.is_err()) else {
             return Ok(());
         };
-        let unchecked = self.monitors.remove(at).unused_rule();
+        let unchecked = self.monitors.remove(at).unchecked_rule();
         self.has_view |= unchecked.is_none();
-        self.unchecked = self.unchecked.or(unchecked);
+        self.unchecked_rule = self.unchecked_rule.or(unchecked);
         if matches!(end, StopReason::Broken(..)) {
             // Whatever follows may be a consequence.
             self.monitors.clear();
@@ -178,7 +172,7 @@ impl State {
         Err(end)
     }
 
-    fn ignores(&mut self, lock: &Location<'_>) -> bool {
+    fn is_framework(&mut self, lock: &Location<'_>) -> bool {
         let address = lock.file().as_ptr().addr();
         *self.framework_cache.entry(address).or_insert_with(|| labrt::is_framework(lock.file()))
     }
@@ -188,78 +182,81 @@ fn report_violation(context: &Context, rule: &'static str, broken: &Broken) {
     let origin = &broken.origin;
     let mut breach = Breach::default();
     breach.rule = rule.to_owned();
-    breach.server = origin.id as u64;
+    breach.server = origin.server_id as u64;
     breach.nanos = origin.time.as_nanos() as u64;
     breach.noticed = labrt::time::peek().as_nanos() as u64;
-    breach.place = origin.lock.map(location);
-    breach.diverged = broken.diverged;
+    breach.place = origin.lock_site.map(location);
+    breach.diverged = broken.is_divergence;
     breach.from_view = true;
     let mut lines = violation_lines(rule, broken);
     lines.push(VIEW_CAVEAT.to_owned());
-    if let Some(doubt) = &broken.doubt {
-        context.hint(describe_alternative(doubt));
+    if let Some(alternative) = &broken.alternative {
+        context.hint(describe_alternative(alternative));
     }
     // Only a recorded run has the thread and the contents of the message.
     context.explain_in_replay();
     let subject = Warning::subject_of(&breach);
     let is_lenient = context.checks().0.with(|state| {
-        state.breach = Some((breach, lines.clone()));
-        state.is_lenient
+        state.violation = Some((breach, lines.clone()));
+        state.warns_only
     });
     if is_lenient {
         let location =
-            origin.lock.map(|lock| format!(" (at {})", location(lock))).unwrap_or_default();
+            origin.lock_site.map(|lock| format!(" (at {})", location(lock))).unwrap_or_default();
         return context.warn_about(subject, &format!("{}{location}\n{VIEW_CAVEAT}", lines[0]));
     }
-    let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.id]);
-    finding.check = origin.lock.map(location);
+    let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.server_id]);
+    finding.check = origin.lock_site.map(location);
     crate::raise(finding, lines[0].clone());
 }
 
 /// Describes a violation. The first line does not depend on whether the run is recorded.
 fn violation_lines(rule: &str, broken: &Broken) -> Vec<String> {
-    let Broken { text, origin, before, after, loaded, .. } = broken;
-    let numbered = handbook::rule(rule);
+    let Broken { text, origin, before, after, load_site, .. } = broken;
+    let numbered = handbook::parse_rule(rule);
     let name = numbered.as_ref().map_or_else(
         || format!("the rule that {rule}"),
         |rule| format!("rule {} of {}", rule.number, handbook::chapter_path(rule)),
     );
     let thread = origin.thread.as_ref().map(|name| format!("thread {name}, ")).unwrap_or_default();
-    let step = match origin.lock {
+    let step = match origin.lock_site {
         Some(lock) => format!("{thread}under the lock at {}", location(lock)),
         None => "its start".to_owned(),
     };
     let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());
-    let short = |text: &String| without_middle(text, EDGE_CHARS);
+    let short = |text: &String| without_middle(text, HEAD_TAIL_CHARS);
     let saved =
-        origin.saved.map_or("nothing in this step".into(), |at| format!("at {}", location(at)));
+        origin.save_site.map_or("nothing in this step".into(), |at| format!("at {}", location(at)));
     let details = [
-        ("rule", numbered.and_then(|rule| handbook::text(&rule))),
+        ("rule", numbered.and_then(|rule| handbook::rule_text(&rule))),
         ("step", Some(step)),
-        ("message", origin.lock.and(origin.message.as_ref()).map(|it| short(&plain_message(it)))),
+        (
+            "message",
+            origin.lock_site.and(origin.message.as_ref()).map(|it| short(&reformat_json(it))),
+        ),
         ("before", before.as_ref().filter(|view| !view.is_empty()).map(short)),
         ("after", Some(after).filter(|view| !view.is_empty()).map(short)),
-        ("saved", loaded.and(origin.lock).map(|_| saved)),
-        ("loaded", loaded.map(|site| format!("at {}", location(site)))),
+        ("saved", load_site.and(origin.lock_site).map(|_| saved)),
+        ("loaded", load_site.map(|site| format!("at {}", location(site)))),
     ];
     let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
-    let first = format!("S{} breaks {name}: {text}", origin.id);
+    let first = format!("S{} breaks {name}: {text}", origin.server_id);
     let mut all = vec![first];
     all.extend(details.into_iter().filter_map(line));
     all
 }
 
-fn describe_alternative(doubt: &Alternative) -> String {
-    match doubt {
-        Alternative::View(advice) => format!("the view itself may be wrong: {advice}"),
-        Alternative::Step(rule, other) => {
+fn describe_alternative(alternative: &OtherCause) -> String {
+    match alternative {
+        OtherCause::View(advice) => format!("the view itself may be wrong: {advice}"),
+        OtherCause::Step(rule, other) => {
             format!("perhaps {}", violation_lines(rule, other).join("\n"))
         }
     }
 }
 
 /// Reformats the JSON in a message's description in the style of a trace summary.
-fn plain_message(text: &str) -> String {
+fn reformat_json(text: &str) -> String {
     match (text.find('{'), text.rfind('}')) {
         (Some(from), Some(to)) if from < to => {
             format!("{}{}{}", &text[..=from], story::message(&text[from..=to]), &text[to..])
@@ -277,9 +274,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_contents_of_a_message_lose_their_json() {
+    fn reformat_json_keeps_the_surrounding_text() {
         let json = r#"the reply {"ok":true} of S0 to A.B {"key":"a:b","nr":[1,2]}, sent at a.rs:3"#;
         let plain = r#"the reply {ok=true} of S0 to A.B {key="a:b", nr=[1, 2]}, sent at a.rs:3"#;
-        assert_eq!(plain_message(json), plain);
+        assert_eq!(reformat_json(json), plain);
     }
 }

@@ -16,7 +16,6 @@ static LIVE_BYTES: AtomicUsize = AtomicUsize::new(0);
 /// The owner of the blocks that belong to no run.
 const NO_RUN: usize = 0;
 
-/// The number of the current run.
 static CURRENT_RUN: AtomicUsize = AtomicUsize::new(NO_RUN);
 
 /// The part of [`LIVE_BYTES`] that this run owns. It is signed, because a thread of the previous
@@ -35,7 +34,7 @@ pub(crate) fn begin_run() {
     RUN_BYTES.store(0, Relaxed);
 }
 
-/// Calls `work`, whose new blocks belong to no run. It must make no labrt operation.
+/// Calls `work` without charging its allocations to a run. It must perform no labrt operation.
 pub(crate) fn outside_run(work: impl FnOnce()) {
     let was_outside = IS_OUTSIDE_RUN.replace(true);
     work();
@@ -68,7 +67,6 @@ pub(crate) fn live_bytes() -> usize {
 /// ```
 #[derive(Debug, Default)]
 pub struct CountingAllocator {
-    /// The largest value of [`LIVE_BYTES`] so far.
     peak: AtomicUsize,
 }
 
@@ -117,7 +115,7 @@ unsafe impl GlobalAlloc for CountingAllocator {
         let Some((whole, offset)) = with_header(layout.size(), layout.align()) else {
             return null_mut();
         };
-        // Only the main thread can find the heap empty. There libtest collects the results.
+        // The first allocation comes from the main thread, where libtest collects the results.
         if live_bytes() == 0 {
             IS_OUTSIDE_RUN.set(true);
         }
@@ -154,8 +152,7 @@ unsafe impl GlobalAlloc for CountingAllocator {
                 return block;
             }
             let owner = block.cast::<usize>().read();
-            // Both copies of the block can exist at the same time. To count both in the
-            // peak, add the new size before subtracting the old one.
+            // Add before subtracting: both copies may exist at once, and the peak must count both.
             self.add(owner, new_size);
             self.subtract(owner, layout.size());
             block.add(offset)

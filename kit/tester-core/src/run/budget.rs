@@ -10,30 +10,30 @@ use crate::run::locks::Once;
 /// An allowance that reads consume. Clones share the time at which it first ran out.
 #[derive(Clone, Default)]
 pub(crate) struct Budget {
-    earned: usize,
+    granted: usize,
     spent: usize,
     exhausted_at: Arc<Once<Duration>>,
 }
 
 impl Budget {
     pub(crate) fn new(amount: usize) -> Self {
-        Budget { earned: amount, ..Budget::default() }
+        Budget { granted: amount, ..Budget::default() }
     }
 
-    pub(crate) fn earn(&mut self, amount: usize) {
-        self.earned += amount;
+    pub(crate) fn grant(&mut self, amount: usize) {
+        self.granted += amount;
     }
 
     pub(crate) fn spend(&mut self, amount: usize) {
         self.spent += amount;
     }
 
-    pub(crate) fn earned(&self) -> usize {
-        self.earned
+    pub(crate) fn granted(&self) -> usize {
+        self.granted
     }
 
     pub(crate) fn remaining(&self) -> usize {
-        self.earned.saturating_sub(self.spent)
+        self.granted.saturating_sub(self.spent)
     }
 
     /// Returns whether this much is left.

@@ -28,14 +28,11 @@ use std::process::Command;
 
 use crate::run::test_name::TestName;
 
-/// The variable that marks a child process. Its name does not begin with
-/// `LAB_`, because labrt rejects unknown `LAB_` names.
+/// Marks a child process. labrt would reject an unknown name that begins with `LAB_`.
 const CHILD_ENV_VAR: &str = "TESTER_SPECIMEN";
 
-/// The default seed of child tests.
 const DEFAULT_SEED: &str = "0x2a";
 
-/// Returns whether this process runs the body of a [`ChildTest`].
 pub(crate) fn is_child() -> bool {
     std::env::var_os(CHILD_ENV_VAR).is_some()
 }

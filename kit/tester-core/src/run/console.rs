@@ -71,23 +71,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_waits_until_the_writer_of_a_line_sleeps() {
-        static IS_IN_LINE: AtomicBool = AtomicBool::new(true);
+    fn printing_waits_for_a_partial_line() {
+        static IS_MID_LINE: AtomicBool = AtomicBool::new(true);
         let ((named, on_name), (_alive, on_end)) = (unbounded(), unbounded::<()>());
         std::thread::spawn(move || {
             named.send(OsThread::current()).expect("the test waits");
             let begin = std::time::Instant::now();
             while begin.elapsed() < Duration::from_millis(50) {}
-            IS_IN_LINE.store(false, SeqCst);
+            IS_MID_LINE.store(false, SeqCst);
             let _ = on_end.recv();
         });
         let writer = on_name.recv().expect("the writer starts");
         assert!(lock_stdout_when_idle(writer, Duration::from_secs(60)).is_some());
-        assert!(!IS_IN_LINE.load(SeqCst));
+        assert!(!IS_MID_LINE.load(SeqCst));
     }
 
     #[test]
-    fn a_text_appears_although_a_thread_keeps_the_standard_output() {
+    fn prints_even_if_stdout_stays_locked() {
         let Some(output) = crate::ChildTest::new().run(|| {
             let _stdout = std::io::stdout().lock();
             print("the report\n");

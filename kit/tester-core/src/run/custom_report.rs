@@ -24,7 +24,6 @@ pub struct Account {
     pub lines: Vec<String>,
 }
 
-/// Builds the custom report after the run.
 pub(crate) type Reporter = Box<dyn FnOnce() -> Account + Send>;
 
 impl Context {
@@ -38,7 +37,7 @@ impl Context {
 
 impl Account {
     /// Converts the broken rule for a finding. `nanos` is the time of the failure.
-    pub(crate) fn breach(&self, nanos: u64) -> Option<Breach> {
+    pub(crate) fn to_violation(&self, nanos: u64) -> Option<Breach> {
         let mut breach = Breach::default();
         breach.rule = self.rule.clone()?;
         breach.place.clone_from(&self.place);

@@ -8,13 +8,13 @@ use record::debug::canonical;
 use record::description::{self, Change};
 
 /// Values of at most this many characters are shown whole.
-const MAX_FULL_CHARS: usize = 60;
+const MAX_EXCERPT_CHARS: usize = 60;
 
 /// The number of equal characters before a difference in longer values.
 const CONTEXT_CHARS: usize = 20;
 
 /// After the difference, each value keeps this many characters at each end.
-const EDGE_CHARS: usize = 85;
+const HEAD_TAIL_CHARS: usize = 85;
 
 /// Formats the message of a failed equality check.
 pub fn unequal(what: Arguments<'_>, expected: &dyn Debug, found: &dyn Debug) -> String {
@@ -22,11 +22,11 @@ pub fn unequal(what: Arguments<'_>, expected: &dyn Debug, found: &dyn Debug) -> 
     if is_short([&expected, &found]) {
         return format!("{what}: expected {expected}, found {found}");
     }
-    let changes = changes(&expected, &found);
+    let changes = changed_fields(&expected, &found);
     let mut difference = match changes.first() {
         Some(Change { path, old, new, .. }) => {
-            let [old, new] = excerpts([old, new]).map(or_nothing);
-            // `changes` calls a value without fields "state", which is wrong here.
+            let [old, new] = excerpts([old, new]).map(placeholder_if_empty);
+            // `changed_fields` calls a value without fields "state", which is wrong here.
             let path =
                 path.strip_prefix("state").filter(|_| !found.contains("state")).unwrap_or(path);
             format!("expected {}, found {new}", format!("{path} {old}").trim_start())
@@ -39,12 +39,12 @@ pub fn unequal(what: Arguments<'_>, expected: &dyn Debug, found: &dyn Debug) -> 
     if changes.len() > 1 {
         difference += &format!(" (the first of {} differences)", changes.len());
     }
-    let [expected, found] = [expected, found].map(|text| without_middle(&text, EDGE_CHARS));
+    let [expected, found] = [expected, found].map(|text| without_middle(&text, HEAD_TAIL_CHARS));
     format!("{what}: {difference}\n  expected {expected}\n  found    {found}")
 }
 
 /// Returns the fields that differ, whatever the order of maps and sets.
-pub(crate) fn changes(one: &str, other: &str) -> Vec<Change> {
+pub(crate) fn changed_fields(one: &str, other: &str) -> Vec<Change> {
     description::changes(&canonical(one), &canonical(other))
 }
 
@@ -53,18 +53,18 @@ pub(crate) fn excerpts(texts @ [one, other]: [&String; 2]) -> [String; 2] {
     let equal = one.chars().zip(other.chars()).take_while(|(a, b)| a == b).count();
     let skipped = if is_short(texts) { 0 } else { equal.saturating_sub(CONTEXT_CHARS) };
     texts.map(|text| {
-        let part = String::from_iter(text.chars().skip(skipped).take(MAX_FULL_CHARS));
+        let part = String::from_iter(text.chars().skip(skipped).take(MAX_EXCERPT_CHARS));
         let before = if skipped > 0 { "…" } else { "" };
-        let after = if text.chars().count() > skipped + MAX_FULL_CHARS { "…" } else { "" };
+        let after = if text.chars().count() > skipped + MAX_EXCERPT_CHARS { "…" } else { "" };
         format!("{before}{part}{after}")
     })
 }
 
 fn is_short(texts: [&String; 2]) -> bool {
-    texts.iter().all(|text| text.chars().count() <= MAX_FULL_CHARS)
+    texts.iter().all(|text| text.chars().count() <= MAX_EXCERPT_CHARS)
 }
 
-fn or_nothing(text: String) -> String {
+fn placeholder_if_empty(text: String) -> String {
     if text.is_empty() { "(nothing)".to_owned() } else { text }
 }
 

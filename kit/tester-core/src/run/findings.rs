@@ -109,7 +109,6 @@ pub(crate) fn from_cause(failure: &Failure, cause: &Cause) -> Finding {
     }
 }
 
-/// Returns a finding about these threads.
 pub(crate) fn with_waiters(kind: FailureKind, threads: &[Waiter]) -> Finding {
     let mut servers = Vec::from_iter(threads.iter().filter_map(|thread| thread.server));
     servers.sort_unstable();

@@ -18,7 +18,7 @@ pub fn wants_output() -> bool {
 
 /// Returns whether a program reads the results, as an editor's test explorer does. It shows only
 /// what libtest has captured.
-pub(crate) fn is_read_by_program() -> bool {
+pub(crate) fn is_machine_readable() -> bool {
     let arguments = Vec::from_iter(std::env::args_os());
     has_argument(&["--format=json", "--format=junit"])
         || arguments

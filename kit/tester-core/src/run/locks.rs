@@ -13,8 +13,7 @@ use real_parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 /// A value that is set once, without a labrt operation.
 pub(crate) type Once<T> = std::sync::OnceLock<T>;
 
-/// A value behind a plain lock. A thread that holds the lock makes no labrt
-/// operation.
+/// A value behind a plain lock, whose holder must perform no labrt operation.
 #[derive(Debug, Default)]
 pub struct Shared<T>(Mutex<T>);
 
@@ -42,8 +41,7 @@ impl<T: Clone> Shared<T> {
     }
 }
 
-/// A lock that a run holds from its start to its end, so that runs take place
-/// one at a time. A failed run does not poison the lock.
+/// Serializes whole runs. A failed run does not poison the lock.
 pub(crate) struct RunLock(RwLock<()>);
 
 impl RunLock {
@@ -56,13 +54,13 @@ impl RunLock {
         self.0.write()
     }
 
-    /// Like [`share`](Self::share), but yields to a waiting exclusive locker.
-    pub(crate) fn share_fair(&self) -> RwLockReadGuard<'_, ()> {
+    /// Like [`Self::lock_shared`], but yields to a waiting exclusive locker.
+    pub(crate) fn lock_shared_fair(&self) -> RwLockReadGuard<'_, ()> {
         self.0.read()
     }
 
     /// Acquires shared access ahead of waiting exclusive lockers, so that more runs overlap.
-    pub(crate) fn share(&self) -> RwLockReadGuard<'_, ()> {
+    pub(crate) fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
         self.0.read_recursive()
     }
 }

@@ -15,7 +15,7 @@ use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::size_limits::Amount;
 
-/// The cause with which a run ends early. It is not a failure: the history is checked now.
+/// Ends a run early without failing it. The history so far is still checked.
 pub(crate) struct EarlyEnd;
 
 impl EarlyEnd {
@@ -30,13 +30,12 @@ pub struct Edits {
     /// The value of the variable.
     pub(crate) text: String,
     /// See [`labrt::fork`].
-    pub(crate) forks: Vec<(Duration, u64)>,
-    /// The indexes of the random faults to skip.
-    pub(crate) skipped: Vec<u64>,
+    pub(crate) reseed_points: Vec<(Duration, u64)>,
+    pub(crate) skipped_faults: Vec<u64>,
     /// Whether a bundle needs only the trace summary, which saves a replay.
-    pub(crate) is_only_told: bool,
+    pub(crate) is_summary_only: bool,
     /// Whether systematic fault injection runs all its trials despite the edits.
-    pub(crate) sweeps: bool,
+    pub(crate) runs_all_trials: bool,
     /// The faults to inject into the workload.
     pub(crate) faults: Vec<Injection>,
     /// Whether an unreliable network only delays messages.
@@ -44,17 +43,16 @@ pub struct Edits {
     /// The largest numbers of servers, clients and operations.
     pub(crate) limits: BTreeMap<Amount, NonZeroUsize>,
     /// From this time on, no recorded call begins.
-    end: Option<Duration>,
-    /// The clients that make no calls, if there is an `end`.
-    muted: Vec<u64>,
+    early_end: Option<Duration>,
+    /// The clients that make no calls, if there is an `early_end`.
+    muted_clients: Vec<u64>,
     /// Marks a shrinking attempt, which stops at this time and prints no report.
     pub stop: Option<Duration>,
     /// A shrinking attempt stops after this many calls.
-    pub(crate) calls: Option<u64>,
-    /// From this time on, the trace has the states of the servers.
-    pub(crate) states: Option<Duration>,
+    pub(crate) max_calls: Option<u64>,
+    pub(crate) record_states_from: Option<Duration>,
     /// The low bits of the run's trace hash when `lab explain` found it.
-    pub(crate) hash: Option<u32>,
+    pub(crate) expected_hash: Option<u32>,
 }
 
 impl Context {
@@ -62,12 +60,11 @@ impl Context {
     /// know if the history is already wrong. Ask this in a test that records its history
     /// itself. Has no effect on the run.
     pub fn ends_early(&self) -> bool {
-        RunOptions::edits().end.is_some_and(|end| time::peek() >= end)
+        RunOptions::edits().early_end.is_some_and(|end| time::peek() >= end)
     }
 }
 
 impl Edits {
-    /// Reads the variable.
     pub(crate) fn read(variables: &mut Variables) -> Result<Self, String> {
         let edits = variables.read("LAB_EDITS", "what `lab explain` has printed", Self::parse)?;
         Ok(edits.unwrap_or_default())
@@ -78,23 +75,23 @@ impl Edits {
         let mut edits = Edits { text: text.to_owned(), ..Edits::default() };
         for edit in text.split_terminator(',') {
             match Vec::from_iter(edit.split(':'))[..] {
-                ["fork", at, seed] => edits.forks.push((time(at)?, seed.parse().ok()?)),
-                ["skip", fault] => edits.skipped.push(fault.parse().ok()?),
+                ["fork", at, seed] => edits.reseed_points.push((time(at)?, seed.parse().ok()?)),
+                ["skip", fault] => edits.skipped_faults.push(fault.parse().ok()?),
                 ["fault", point, kind, steps] => {
                     edits.faults.push(Injection::parse(point, kind, steps)?);
                 }
-                ["story"] => edits.is_only_told = true,
-                ["sweep"] => edits.sweeps = true,
+                ["story"] => edits.is_summary_only = true,
+                ["sweep"] => edits.runs_all_trials = true,
                 ["lossless"] => edits.is_lossless = true,
                 ["servers", max] => _ = edits.limits.insert(Amount::Servers, max.parse().ok()?),
                 ["clients", max] => _ = edits.limits.insert(Amount::Clients, max.parse().ok()?),
                 ["ops", max] => _ = edits.limits.insert(Amount::Operations, max.parse().ok()?),
-                ["end", at] => edits.end = Some(time(at)?),
-                ["mute", client] => edits.muted.push(client.parse().ok()?),
+                ["end", at] => edits.early_end = Some(time(at)?),
+                ["mute", client] => edits.muted_clients.push(client.parse().ok()?),
                 ["stop", at] => edits.stop = Some(time(at)?),
-                ["calls", max] => edits.calls = Some(max.parse().ok()?),
-                ["states", at] => edits.states = Some(time(at)?),
-                ["hash", hash] => edits.hash = Some(u32::from_str_radix(hash, 16).ok()?),
+                ["calls", max] => edits.max_calls = Some(max.parse().ok()?),
+                ["states", at] => edits.record_states_from = Some(time(at)?),
+                ["hash", hash] => edits.expected_hash = Some(u32::from_str_radix(hash, 16).ok()?),
                 _ => return None,
             }
         }
@@ -111,11 +108,11 @@ impl Edits {
             && context.ops() == 0
     }
 
-    /// Returns if a client may begin a recorded call. Otherwise ends the run as soon as no
-    /// call is in progress, because only then is the history complete.
+    /// Returns only if the client may begin a recorded call. Otherwise ends the run once no call is
+    /// in progress, because only then is the history complete.
     pub fn admit(&self, client: usize, in_progress: &AtomicU64) {
-        let Some(end) = self.end else { return };
-        if self.muted.contains(&(client as u64)) {
+        let Some(end) = self.early_end else { return };
+        if self.muted_clients.contains(&(client as u64)) {
             sleep(end.saturating_sub(time::peek()));
         }
         if time::peek() >= end {

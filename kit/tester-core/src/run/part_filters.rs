@@ -1,4 +1,4 @@
-//! Checks that a filter such as `2A` selects exactly the tests of that part.
+//! Checks that a `cargo test` filter such as `2A` selects exactly the tests of that lab part.
 
 /// Checks that each tag, such as `2A`, selects the given number of tests of the
 /// calling test binary. Also checks that the names of these tests end with the
@@ -20,7 +20,6 @@ pub fn assert_parts(parts: &[(&str, usize)]) {
     assert_eq!(list_tests("--ignored"), [] as [&str; 0], "ignored tests");
 }
 
-/// Returns the tests of this binary that an argument selects.
 fn list_tests(argument: &str) -> Vec<String> {
     let output = crate::platform::self_command().args([argument, "--list"]).output();
     let output = output.expect("the system can start a process");

@@ -20,14 +20,12 @@ pub enum CheckResult {
     Failed(String),
 }
 
-/// A check that runs after the simulation.
 pub(crate) struct PostRunCheck {
     check: Box<dyn FnOnce() -> (CheckResult, Finding) + Send>,
     location: &'static Location<'static>,
 }
 
 impl PostRunCheck {
-    /// Creates a check that the test added at this location.
     pub(crate) fn new(
         check: impl FnOnce() -> (CheckResult, Finding) + Send + 'static,
         location: &'static Location<'static>,

@@ -42,7 +42,7 @@ impl Sampler {
         now: Duration,
         read: impl FnOnce() -> Option<T>,
     ) -> Option<T> {
-        // Code that waits for a lock panics too, but its state is only locked.
+        // Blocking on a lock also panics here, but only means that the state is locked.
         match if_unlocked(|| peek_at(now, read))? {
             Ok(state) => state,
             Err(message) => {
@@ -63,8 +63,7 @@ impl Sampler {
         });
     }
 
-    /// Returns the line about the first panic in this form.
-    pub(crate) fn panic_of(&self, form: StateForm) -> Option<&String> {
+    pub(crate) fn first_panic(&self, form: StateForm) -> Option<&String> {
         self.0.panics[form as usize].get()
     }
 

@@ -15,14 +15,14 @@ pub struct Stopwatch {
 /// What a [`Stopwatch`] has measured.
 #[derive(Clone, Copy, Debug)]
 pub struct Taken {
-    clock: Duration,
+    elapsed: Duration,
     /// Zero if the CPU time of the run cannot be measured, see
     /// [`simulation_cpu`].
     cpu: Duration,
 }
 
 impl Stopwatch {
-    /// Starts to measure.
+    /// Starts the stopwatch.
     pub fn start() -> Self {
         let was_throttled = labrt::work::set_throttling(false);
         Stopwatch { start: Instant::now(), cpu: simulation_cpu(), was_throttled }
@@ -30,10 +30,10 @@ impl Stopwatch {
 
     /// Returns the time since the start.
     pub fn stop(self) -> Taken {
-        let clock = self.start.elapsed();
+        let elapsed = self.start.elapsed();
         labrt::work::set_throttling(self.was_throttled);
         let cpu = simulation_cpu().zip(self.cpu).map(|(now, start)| now.saturating_sub(start));
-        Taken { clock, cpu: cpu.unwrap_or_default() }
+        Taken { elapsed, cpu: cpu.unwrap_or_default() }
     }
 }
 
@@ -46,7 +46,7 @@ impl Taken {
     /// If they took longer.
     #[track_caller]
     pub fn assert_at_most(&self, limit: Duration, count: usize) {
-        let Taken { clock, cpu } = self;
+        let Taken { elapsed: clock, cpu } = self;
         crate::ensure!(
             *clock <= limit,
             TooCostly { expected: limit, found: clock, waiting: "the operations" },
@@ -80,7 +80,7 @@ mod tests {
 
     /// A limit on the run's clock does not see this loop.
     #[test]
-    fn computing_counts_in_virtual_time() {
+    fn cpu_time_is_limited_under_the_virtual_clock() {
         let run = labrt::run(&labrt::Config::default(), || {
             let stopwatch = Stopwatch::start();
             let start = simulation_cpu().expect("the simulation has one OS thread");

@@ -10,7 +10,6 @@ use crate::run::options::RunOptions;
 /// Identifies a test: its package, its libtest path and its title.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) struct TestName {
-    /// The Cargo package.
     pub(crate) package: String,
     /// The path inside the test binary, for example `persistence::figure_8_2C`.
     pub(crate) path: String,
@@ -43,7 +42,7 @@ impl TestName {
     }
 
     /// Returns the last part of the path. Names of bundles begin with it.
-    pub(crate) fn leaf(&self) -> &str {
+    pub(crate) fn short_name(&self) -> &str {
         name::leaf(&self.path)
     }
 
@@ -54,13 +53,14 @@ impl TestName {
 
     /// Whether a student wrote this test on top of a lab's harness.
     pub(crate) fn is_student_test(&self) -> bool {
-        self.path.starts_with("mine::") || self.leaf() == record::scenario::PLAYER
+        self.path.starts_with("mine::") || self.short_name() == record::scenario::PLAYER
     }
 
     /// Returns the command that replays this test with these options.
     pub(crate) fn replay(&self, options: &RunOptions) -> Replay {
         let binary = crate::platform::self_path();
-        let mut replay = self.replay_in(&binary, std::env::var_os("CARGO_PKG_NAME").is_some());
+        let mut replay =
+            self.replay_in_binary(&binary, std::env::var_os("CARGO_PKG_NAME").is_some());
         replay.seed = options.config.seed;
         for (name, value) in options.replay_vars().split(' ').flat_map(|it| it.split_once('=')) {
             replay.set(name, value);
@@ -75,12 +75,11 @@ impl TestName {
     }
 
     /// Returns the command that explains a failure, if `lab explain` knows this test and run.
-    pub(crate) fn explain_line(&self, options: &RunOptions) -> Option<String> {
+    pub(crate) fn explain_command(&self, options: &RunOptions) -> Option<String> {
         if self.is_lab_test() { self.replay(options).explain_line() } else { None }
     }
 
-    /// Returns the command that runs this test in the given binary.
-    fn replay_in(&self, binary: &Path, knows_package: bool) -> Replay {
+    fn replay_in_binary(&self, binary: &Path, knows_package: bool) -> Replay {
         let mut replay = Replay::default();
         replay.package.clone_from(&self.package);
         replay.test = Some(self.path.clone());
@@ -138,7 +137,7 @@ mod tests {
     fn replay_runs_the_code_that_has_failed() {
         let command = |package: Option<&str>, binary: &str| {
             let name = TestName::parse("raft::a::x_2A", package.map(str::to_owned), "");
-            name.replay_in(Path::new(binary), package.is_some()).line()
+            name.replay_in_binary(Path::new(binary), package.is_some()).line()
         };
         assert_eq!(
             command(Some("raft"), "/deps/raft-12ab"),

@@ -8,7 +8,6 @@ use crate::run::locks::Shared;
 
 type Job = Box<dyn FnOnce() + Send>;
 
-/// The threads that wait for a job.
 static IDLE_THREADS: Shared<Vec<Sender<Job>>> = Shared::new(Vec::new());
 
 /// Starts a job at once. Returns `None` if the system cannot start a thread.

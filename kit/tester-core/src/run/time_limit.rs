@@ -21,37 +21,37 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 #[derive(Default)]
 pub(super) struct TimeLimit {
     /// The limit that the test has set. Progress does not extend it.
-    fixed: Option<Duration>,
-    follows_progress: bool,
-    extended: Duration,
+    fixed_limit: Option<Duration>,
+    extends_on_progress: bool,
+    extended_limit: Duration,
     /// The start times of the clients' pending calls, oldest first.
-    pending: Vec<Duration>,
+    pending_call_starts: Vec<Duration>,
 }
 
 impl TimeLimit {
     fn current(&self) -> Duration {
-        self.fixed.unwrap_or(self.extended.max(DEFAULT_LIMIT))
+        self.fixed_limit.unwrap_or(self.extended_limit.max(DEFAULT_LIMIT))
     }
 
     fn call_begins(&mut self, start: Duration) {
-        if self.follows_progress {
-            self.pending.push(start);
+        if self.extends_on_progress {
+            self.pending_call_starts.push(start);
         }
     }
 
     fn call_returns(&mut self, start: Duration) {
-        self.pending.retain(|&other| other != start);
+        self.pending_call_starts.retain(|&other| other != start);
     }
 
     /// Records progress, and returns the new limit if it has changed.
     fn extend(&mut self, now: Duration) -> Option<Duration> {
-        if !self.follows_progress {
+        if !self.extends_on_progress {
             return None;
         }
         let before = self.current();
         // Busy clients must not prolong a test in which one client is stuck.
-        let progress = self.pending.first().unwrap_or(&now);
-        self.extended = MAX_LIMIT.min(Duration::from_secs(progress.as_secs()) + IDLE_TIMEOUT);
+        let progress = self.pending_call_starts.first().unwrap_or(&now);
+        self.extended_limit = MAX_LIMIT.min(Duration::from_secs(progress.as_secs()) + IDLE_TIMEOUT);
         (self.current() != before).then(|| self.current())
     }
 }
@@ -60,24 +60,23 @@ impl Context {
     /// Sets the time limit of this test. Only a test of the course that takes longer
     /// than 120 seconds needs this.
     pub fn set_limit(&self, limit: Duration) {
-        self.time_limit().with(|slot| slot.fixed = Some(limit));
+        self.time_limit().with(|slot| slot.fixed_limit = Some(limit));
         labrt::set_test_limit(Some(limit));
     }
 
-    /// The time limit of this test.
     pub(crate) fn limit(&self) -> Duration {
         self.time_limit().with(|limit| limit.current())
     }
 
     /// The time limit without the extensions for progress.
-    pub(crate) fn planned_limit(&self) -> Duration {
-        self.time_limit().with(|limit| limit.fixed.unwrap_or(DEFAULT_LIMIT))
+    pub(crate) fn base_limit(&self) -> Duration {
+        self.time_limit().with(|limit| limit.fixed_limit.unwrap_or(DEFAULT_LIMIT))
     }
 
     /// Lets the test run for up to ten minutes while it makes progress.
     #[doc(hidden)]
     pub fn extend_limit_on_progress(&self) {
-        self.time_limit().with(|limit| limit.follows_progress = true);
+        self.time_limit().with(|limit| limit.extends_on_progress = true);
     }
 
     /// Records progress. Each counted operation and each new part does this too.
@@ -113,9 +112,8 @@ impl Context {
         self.call_returns(start);
     }
 
-    /// Removes the limit for the rest of the run.
-    pub(super) fn lift_limit(&self) {
-        self.time_limit().with(|limit| limit.follows_progress = false);
+    pub(super) fn remove_limit(&self) {
+        self.time_limit().with(|limit| limit.extends_on_progress = false);
         labrt::set_test_limit(None);
     }
 }

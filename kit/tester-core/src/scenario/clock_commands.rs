@@ -13,7 +13,7 @@ use crate::ms;
 /// The clocks run in steps of this length, and a message takes one step.
 const CLOCK_STEP: Duration = ms(5);
 
-/// An exchange is quiet if it has only repeated its messages for this time.
+/// An exchange is quiet once it has seen only repeated messages for this long.
 const QUIET_PERIOD: Duration = ms(1000);
 
 /// The limit of a command that waits for a message or for silence.
@@ -27,7 +27,7 @@ pub enum Fate {
     Arrives,
     /// The message is lost.
     Lost,
-    /// The message stays.
+    /// The message stays pending.
     Waits,
 }
 
@@ -56,18 +56,18 @@ pub enum Limit {
 #[derive(Default)]
 struct Traffic {
     /// The distinct messages, each with its link.
-    seen: Vec<((usize, usize), Vec<u8>)>,
+    seen_messages: Vec<((usize, usize), Vec<u8>)>,
     /// The time since the latest of them.
-    silence: Duration,
+    quiet_time: Duration,
     has_failed_calls: bool,
 }
 
 impl Traffic {
     fn add(&mut self, envelope: &Envelope) {
-        let message = (envelope.link(), envelope.message.bytes());
-        if !self.seen.contains(&message) {
-            self.seen.push(message);
-            self.silence = Duration::ZERO;
+        let message = (envelope.route(), envelope.message.bytes());
+        if !self.seen_messages.contains(&message) {
+            self.seen_messages.push(message);
+            self.quiet_time = Duration::ZERO;
         }
     }
 }
@@ -97,7 +97,7 @@ impl Stage {
 
     /// Runs all clocks for this time, and delivers all messages that are not held.
     pub fn run(&self, time: Duration) {
-        let mut parties = self.cast.all();
+        let mut parties = self.parties.all();
         self.is_down.with(|is_down| parties.retain(|&party| is_down.get(party) != Some(&true)));
         self.exchange(&parties, Limit::Time(time), &|_| Fate::Arrives, &|| false);
         self.assign_ids();
@@ -119,16 +119,16 @@ impl Stage {
         let mut left = if let Limit::Time(time) = limit { time } else { COMMAND_TIMEOUT };
         let mut traffic = Traffic::default();
         while !goal() && !self.route_pending(&mut traffic, fate, goal) {
-            if traffic.silence >= QUIET_PERIOD {
-                self.unblock(&mut traffic, fate);
+            if traffic.quiet_time >= QUIET_PERIOD {
+                self.unblock_links(&mut traffic, fate);
             }
-            if left.is_zero() || (limit == Limit::Quiet && traffic.silence >= QUIET_PERIOD) {
+            if left.is_zero() || (limit == Limit::Quiet && traffic.quiet_time >= QUIET_PERIOD) {
                 return false;
             }
             let step = left.min(CLOCK_STEP);
-            self.advance(parties, step);
+            self.advance_clocks(parties, step);
             left -= step;
-            traffic.silence += step;
+            traffic.quiet_time += step;
         }
         true
     }
@@ -149,7 +149,7 @@ impl Stage {
                 self.say("this takes long, so the clocks of the peers run now and then");
             }
             if round > 0 {
-                self.advance(peers, ms(500));
+                self.advance_clocks(peers, ms(500));
             }
             if self.exchange(&[server], Limit::Time(ms(3000)), &fate, goal) {
                 return true;
@@ -171,11 +171,11 @@ impl Stage {
         fate: &dyn Fn(&Message) -> Fate,
         goal: &dyn Fn() -> bool,
     ) -> bool {
-        self.lose_all(&|envelope| fate(&envelope.message) == Fate::Lost);
+        self.drop_matching(&|envelope| fate(&envelope.message) == Fate::Lost);
         let mut arriving = self.queue.with(|queue| {
             queue.take(&|envelope| !envelope.is_held && fate(&envelope.message) == Fate::Arrives)
         });
-        while let Some(first) = (0..arriving.len()).min_by_key(|&i| arriving[i].link()) {
+        while let Some(first) = (0..arriving.len()).min_by_key(|&i| arriving[i].route()) {
             let envelope = arriving.remove(first);
             traffic.add(&envelope);
             self.deliver_one(envelope);
@@ -188,29 +188,29 @@ impl Stage {
     }
 
     /// Fails the held calls that may block a link of the exchange, once.
-    fn unblock(&self, traffic: &mut Traffic, fate: &dyn Fn(&Message) -> Fate) {
+    fn unblock_links(&self, traffic: &mut Traffic, fate: &dyn Fn(&Message) -> Fate) {
         if std::mem::replace(&mut traffic.has_failed_calls, true) {
             return;
         }
         if self.fail_held_calls(&|held| {
             fate(&held.message) == Fate::Arrives
-                && traffic.seen.iter().all(|(link, _)| *link != held.endpoints())
+                && traffic.seen_messages.iter().all(|(link, _)| *link != held.endpoints())
         }) {
-            traffic.silence = Duration::ZERO;
+            traffic.quiet_time = Duration::ZERO;
         }
     }
 
-    /// Runs some clocks, and waits until all threads wait.
-    pub(super) fn advance(&self, parties: &[usize], time: Duration) {
+    /// Advances these parties' clocks, and waits until all threads are blocked.
+    pub(super) fn advance_clocks(&self, parties: &[usize], time: Duration) {
         parties.iter().copied().for_each(clocks::resume);
         thread::sleep(time);
         parties.iter().copied().for_each(clocks::stop);
-        self.settle();
+        self.wait_until_idle();
     }
 
     fn count_sent(&self, party: usize) -> usize {
         self.queue.with(|queue| {
-            queue.envelopes.iter().filter(|envelope| envelope.link().0 == party).count()
+            queue.envelopes.iter().filter(|envelope| envelope.route().0 == party).count()
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Defines the scenario commands that all labs share.
+//! Defines the scenario script commands that all labs share, such as `deliver` and `crash`.
 
 use super::lab::Lab;
 use super::parser::Arguments;
@@ -19,7 +19,6 @@ pub struct Command<L> {
 /// The command after which the player shows everything.
 pub(super) const SHOW: &str = "show";
 
-/// Returns all commands of a lab.
 pub(super) fn all<L: Lab>() -> Vec<Command<L>> {
     let mut all: Vec<Command<L>> = vec![
         Command {
@@ -92,6 +91,6 @@ fn show(lab: &impl Lab) {
     let stage = lab.stage();
     stage.queue.with(|queue| match &queue.envelopes[..] {
         [] => stage.say("no message waits"),
-        envelopes => stage.record(&|transcript| transcript.add_waiting(envelopes)),
+        envelopes => stage.transcribe(&|transcript| transcript.add_waiting(envelopes)),
     });
 }

@@ -7,7 +7,7 @@ use labrt::time::Duration;
 use labrt::{Clock, clocks, thread, trace};
 use record::Finding;
 
-use super::participants::{Cast, MAX_SERVERS, name};
+use super::participants::{MAX_SERVERS, PartyCounts, name};
 use super::pending_messages::{Envelope, MessageQueue, Messages};
 use super::transcript::{AbortReason, Transcript};
 use crate::rules::handbook;
@@ -38,13 +38,12 @@ const CALL_TIMEOUT_MS: u64 = 1000;
 #[doc(alias = "scenario controller")]
 pub struct Stage {
     context: Context,
-    pub(super) cast: Cast,
+    pub(super) parties: PartyCounts,
     pub(super) queue: Arc<Shared<MessageQueue>>,
     pub(super) is_down: Shared<Vec<bool>>,
     pub(super) may_stop_early: Shared<bool>,
     /// The limit for the whole scenario.
     pub(super) max_messages: u64,
-    /// The lab's [`REPLY_RULE`](super::Lab::REPLY_RULE).
     pub(super) reply_rule: Option<&'static str>,
     /// The first callback that was dropped. Often only a later command fails for lack of it.
     dropped_callback: Shared<Option<String>>,
@@ -53,15 +52,19 @@ pub struct Stage {
 
 impl Stage {
     /// Creates a stage that gets all messages of the test's next network.
-    pub(super) fn new(context: &Context, cast: Cast, transcript: Arc<Shared<Transcript>>) -> Self {
+    pub(super) fn new(
+        context: &Context,
+        parties: PartyCounts,
+        transcript: Arc<Shared<Transcript>>,
+    ) -> Self {
         assert!(
             labrt::clock() == Clock::Virtual,
             "a scenario needs `tester::test_in_virtual_time`"
         );
-        assert!(cast.servers <= MAX_SERVERS, "a scenario has at most {MAX_SERVERS} servers");
-        // The check in `settle` comes first, and has the better message.
+        assert!(parties.servers <= MAX_SERVERS, "a scenario has at most {MAX_SERVERS} servers");
+        // The check in `wait_until_idle` comes first, and has the better message.
         context.set_limit(TIME_LIMIT + Duration::from_secs(10));
-        // Scenarios are also for unfinished code, and other tests check this.
+        // Scenarios must work with unfinished code, and other tests check for leaks.
         context.on_leak().with(|on_leak| *on_leak = OnLeak::Ignore);
         let queue = Arc::<Shared<MessageQueue>>::default();
         // The network outlives the run, but its messages must not.
@@ -69,16 +72,16 @@ impl Stage {
         let receive = Box::new(move |message| {
             if let Some(queue) = inbox.upgrade() {
                 queue.with(|queue| {
-                    queue.count += 1;
+                    queue.total_sent += 1;
                     queue.envelopes.push(Envelope::new(message));
                 });
             }
         });
-        context.inbox().with(|inbox| *inbox = Some(receive));
-        let is_down = Shared::new(vec![false; cast.servers]);
+        context.interceptor().with(|inbox| *inbox = Some(receive));
+        let is_down = Shared::new(vec![false; parties.servers]);
         Stage {
             context: context.clone(),
-            cast,
+            parties,
             queue,
             is_down,
             may_stop_early: Shared::new(false),
@@ -96,26 +99,28 @@ impl Stage {
 
     /// The number of servers, including those that are down.
     pub fn servers(&self) -> usize {
-        self.cast.servers
+        self.parties.servers
     }
 
     /// Delivers waiting messages, the oldest first. The replies to requests wait in turn.
     pub fn deliver(&self, messages: Messages) {
-        self.take(messages).into_iter().for_each(|envelope| self.deliver_one(envelope));
+        self.take_messages(messages).into_iter().for_each(|envelope| self.deliver_one(envelope));
         self.assign_ids();
     }
 
-    /// Loses waiting messages. Their calls fail when the clocks of the callers run.
+    /// Drops pending messages. Their calls fail once the callers' clocks advance.
     pub fn drop(&self, messages: Messages) {
         match messages {
-            Messages::Number(_) => self.take(messages).into_iter().for_each(|it| self.lose(it)),
-            _ => self.lose_all(&|envelope| envelope.matches(messages)),
+            Messages::Number(_) => {
+                self.take_messages(messages).into_iter().for_each(|it| self.drop_one(it));
+            }
+            _ => self.drop_matching(&|envelope| envelope.matches(messages)),
         }
     }
 
     /// Adds a copy of each of these requests.
     pub fn copy(&self, messages: Messages) {
-        let mut envelopes = self.take(messages);
+        let mut envelopes = self.take_messages(messages);
         let copies =
             Vec::from_iter(envelopes.iter().filter_map(|envelope| envelope.message.copy()));
         if copies.is_empty() {
@@ -125,14 +130,14 @@ impl Stage {
             copies.into_iter().map(|copy| Envelope { is_copy: true, ..Envelope::new(copy) }),
         );
         self.queue.with(|queue| queue.envelopes.extend(envelopes));
-        self.settle();
+        self.wait_until_idle();
         self.assign_ids();
     }
 
     /// Puts waiting messages aside. Other commands then touch them only by their numbers.
     pub fn hold(&self, messages: Messages) {
-        for envelope in self.take(messages) {
-            self.record(&|transcript| transcript.add("held", &envelope.heading()));
+        for envelope in self.take_messages(messages) {
+            self.transcribe(&|transcript| transcript.add("held", &envelope.numbered_label()));
             self.queue.with(|queue| queue.envelopes.push(Envelope { is_held: true, ..envelope }));
         }
         self.assign_ids();
@@ -161,16 +166,16 @@ impl Stage {
             .with(|queue| queue.envelopes.iter().any(|it| it.is_held && it.endpoints().0 == party))
     }
 
-    /// Starts a thread of a party, and waits until all threads wait.
+    /// Spawns a thread for a party, and waits until all threads are blocked.
     pub fn spawn(&self, party: usize, work: impl FnOnce() + Send + 'static) {
-        let server = (party < self.cast.servers).then_some(party);
+        let server = (party < self.parties.servers).then_some(party);
         thread::on_behalf_of(server, || {
             thread::go(name(party), move || {
                 clocks::adopt(party);
                 work();
             });
         });
-        self.settle();
+        self.wait_until_idle();
     }
 
     /// Calls a method of a server, and returns its result. The server's clock runs only if the
@@ -196,7 +201,7 @@ impl Stage {
             if has_returned() {
                 return;
             }
-            self.advance(&[server], ms(1));
+            self.advance_clocks(&[server], ms(1));
         }
         thread::threads_of(server).into_iter().for_each(|thread| self.context.explain(thread.text));
         let why = format!("`{method}` of S{server} does not return while the messages wait");
@@ -205,7 +210,7 @@ impl Stage {
 
     /// Adds a line to what `lab play` prints.
     pub fn say(&self, text: &str) {
-        self.record(&|transcript| transcript.remark(text.to_owned()));
+        self.transcribe(&|transcript| transcript.add_remark(text.to_owned()));
     }
 
     /// Fails the test because a command cannot reach its goal. The report has the latest replies
@@ -227,7 +232,7 @@ impl Stage {
     fn abort(&self, abort_reason: AbortReason, why: &str) -> ! {
         self.transcript.with(|transcript| transcript.abort_reason = Some(abort_reason));
         self.context.explain_in_replay();
-        for line in self.transcript.with(|transcript| transcript.evidence()) {
+        for line in self.transcript.with(|transcript| transcript.failure_lines()) {
             self.context.explain(line);
         }
         self.fail(finding!(NoProgress), why)
@@ -254,7 +259,7 @@ impl Stage {
             .queue
             .with(|queue| queue.envelopes.iter().find(|it| it.is_callback).map(Envelope::label));
         if let Some(call) = self.dropped_callback.get().or(waiting)
-            && let Some(rule) = self.reply_rule.and_then(handbook::rule)
+            && let Some(rule) = self.reply_rule.and_then(handbook::parse_rule)
         {
             self.context.hint(format!(
                 "the scenario did not deliver {call}. If it is an answer, make it a return \
@@ -276,8 +281,8 @@ impl Stage {
         }
     }
 
-    /// Waits until all other threads wait.
-    pub(super) fn settle(&self) {
+    /// Waits until all other threads are blocked.
+    pub(super) fn wait_until_idle(&self) {
         for poll in 0.. {
             thread::sleep(POLL_INTERVAL);
             self.context.check();
@@ -285,7 +290,7 @@ impl Stage {
                 let why = format!("more than {MAX_PENDING} messages wait, which is the limit");
                 self.abort(AbortReason::LimitExceeded, &why);
             }
-            if self.queue.with(|queue| queue.count) > self.max_messages {
+            if self.queue.with(|queue| queue.total_sent) > self.max_messages {
                 self.abort(AbortReason::LimitExceeded, "the servers have sent too many messages");
             }
             let Some(busy) = clocks::busy_threads().pop() else { break };
@@ -305,12 +310,12 @@ impl Stage {
     pub(super) fn assign_ids(&self) {
         self.queue.with(|queue| {
             let new = queue.assign_ids();
-            self.record(&|transcript| transcript.add_waiting(new));
+            self.transcribe(&|transcript| transcript.add_waiting(new));
         });
     }
 
     /// Removes the selected messages. Fails the command if there are none.
-    fn take(&self, messages: Messages) -> Vec<Envelope> {
+    fn take_messages(&self, messages: Messages) -> Vec<Envelope> {
         self.assign_ids();
         let takes_held = matches!(messages, Messages::Number(_));
         let envelopes = self.queue.with(|queue| {
@@ -329,17 +334,17 @@ impl Stage {
         let text = if trace::is_recorded() { envelope.to_string() } else { String::new() };
         let mut obstacle = "the server is down";
         if envelope.message.is_reply() {
-            self.record(&|transcript| transcript.add_reply(&envelope));
+            self.transcribe(&|transcript| transcript.add_reply(&envelope));
             obstacle = "no call waits for it";
         }
         let (caller, callee) = envelope.endpoints();
         let is_request = !envelope.message.is_reply();
         let earlier = self.queue.with(|queue| queue.envelopes.len());
         match envelope.message.deliver() {
-            true => self.record(&|transcript| transcript.add("arrives", &text)),
-            false => self.record(&|it| it.add("lost", &format!("{text} ({obstacle})"))),
+            true => self.transcribe(&|transcript| transcript.add("arrives", &text)),
+            false => self.transcribe(&|it| it.add("lost", &format!("{text} ({obstacle})"))),
         }
-        self.settle();
+        self.wait_until_idle();
         self.queue.with(|queue| {
             for new in &mut queue.envelopes[earlier..] {
                 new.is_callback =
@@ -348,18 +353,18 @@ impl Stage {
         });
     }
 
-    pub(super) fn lose(&self, envelope: Envelope) {
-        self.record(&|transcript| transcript.add_dropped(&envelope));
+    pub(super) fn drop_one(&self, envelope: Envelope) {
+        self.transcribe(&|transcript| transcript.add_dropped(&envelope));
         if envelope.is_callback {
             self.dropped_callback.with(|first| _ = first.get_or_insert_with(|| envelope.label()));
         }
         envelope.message.lose();
     }
 
-    /// Loses the chosen messages, except those that are held.
-    pub(super) fn lose_all(&self, is_chosen: &dyn Fn(&Envelope) -> bool) {
+    /// Drops the chosen messages, except those that are held.
+    pub(super) fn drop_matching(&self, is_chosen: &dyn Fn(&Envelope) -> bool) {
         for envelope in self.queue.with(|queue| queue.take(&|it| !it.is_held && is_chosen(it))) {
-            self.lose(envelope);
+            self.drop_one(envelope);
         }
     }
 
@@ -372,7 +377,7 @@ impl Stage {
         has_any
     }
 
-    pub(super) fn record(&self, write: &dyn Fn(&mut Transcript)) {
+    pub(super) fn transcribe(&self, write: &dyn Fn(&mut Transcript)) {
         if trace::is_recorded() {
             self.transcript.with(write);
         }
@@ -381,12 +386,12 @@ impl Stage {
 
 impl Drop for Stage {
     fn drop(&mut self) {
-        self.cast.all().into_iter().for_each(clocks::resume);
+        self.parties.all().into_iter().for_each(clocks::resume);
     }
 }
 
 impl fmt::Debug for Stage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Stage").field("cast", &self.cast).finish_non_exhaustive()
+        f.debug_struct("Stage").field("cast", &self.parties).finish_non_exhaustive()
     }
 }

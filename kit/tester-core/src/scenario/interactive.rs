@@ -39,7 +39,7 @@ pub(super) fn serve(name: TestName, player: &Player, request: &Path) {
     });
     logging::install(&options);
     // Only a recorded run has the contents of the messages.
-    let replay = Replay { recorder: Box::new(|_| {}), states: None, truncated_bytes: 0 };
+    let replay = Replay { recorder: Box::new(|_| {}), state_window: None, truncated_bytes: 0 };
     let on_stuck: StuckReporter =
         Box::new(move |outcome| _ = send_result(&stuck_observer, &outcome));
     labrt::beside::show_replayed(true);
@@ -59,7 +59,7 @@ fn record(
     first: &Outcome,
     has_all_levels: bool,
 ) -> io::Result<Outcome> {
-    let (recording, replay) = recording::start(draft, first, true, has_all_levels)?;
+    let (recording, replay) = recording::prepare_replay(draft, first, true, has_all_levels)?;
     let again = run_once(test, &first.options, Arc::default(), Some(replay), None);
     recording.finish(draft)?;
     Ok(again)
@@ -112,7 +112,7 @@ fn send_result(observer: &Observer, outcome: &Outcome) -> String {
         report.extend(observer.transcript.with(|transcript| transcript.location.take()));
         observer.flush();
         match outcome.finding.kind {
-            FailureKind::BrokenRule => report.extend_from_slice(&outcome.breach),
+            FailureKind::BrokenRule => report.extend_from_slice(&outcome.violation_lines),
             _ => report.push(failure.message.clone()),
         }
         report.extend_from_slice(&outcome.run.notes);

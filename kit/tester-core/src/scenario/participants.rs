@@ -1,4 +1,4 @@
-//! Numbers and names a scenario's parties (servers and clients). A party's clock has its number.
+//! Assigns ids and names to a scenario's servers and clients. Each one's clock has the same id.
 
 /// The largest cluster. Servers have the numbers below this one.
 pub(super) const MAX_SERVERS: usize = 9;
@@ -18,12 +18,12 @@ pub fn name(party: usize) -> String {
 
 /// The numbers of servers and clients in a scenario.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Cast {
+pub(super) struct PartyCounts {
     pub(super) servers: usize,
     pub(super) clients: usize,
 }
 
-impl Cast {
+impl PartyCounts {
     pub(super) fn all(self) -> Vec<usize> {
         (0..self.servers).chain(client(0)..client(self.clients)).collect()
     }

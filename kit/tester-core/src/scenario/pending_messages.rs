@@ -7,7 +7,7 @@ use labrpc::Message;
 use super::participants::name;
 
 /// The number of characters that a line keeps at each end of a message.
-const EDGE_CHARS: usize = 80;
+const HEAD_TAIL_CHARS: usize = 80;
 
 /// Selects pending messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -23,10 +23,9 @@ pub enum Messages {
     All,
 }
 
-/// A message, and what the scenario knows about it.
 pub(super) struct Envelope {
     pub(super) message: Message,
-    /// Only a message that outlasts a command gets a number. So the numbers stay small.
+    /// Assigned only if the message outlasts a command, to keep the numbers small.
     pub(super) number: Option<u64>,
     pub(super) is_held: bool,
     pub(super) is_copy: bool,
@@ -46,7 +45,7 @@ impl Envelope {
     }
 
     /// Returns the sender and the receiver.
-    pub(super) fn link(&self) -> (usize, usize) {
+    pub(super) fn route(&self) -> (usize, usize) {
         let (caller, callee) = self.endpoints();
         if self.message.is_reply() { (callee, caller) } else { (caller, callee) }
     }
@@ -54,21 +53,20 @@ impl Envelope {
     pub(super) fn matches(&self, messages: Messages) -> bool {
         match messages {
             Messages::Number(number) => self.number == Some(number),
-            Messages::Link(from, to) => self.link() == (from, to),
+            Messages::Link(from, to) => self.route() == (from, to),
             Messages::Copies => self.is_copy,
             Messages::All => true,
         }
     }
 
-    /// Describes the message without its content.
-    pub(super) fn heading(&self) -> String {
+    pub(super) fn numbered_label(&self) -> String {
         let number = self.number.map(|number| number.to_string()).unwrap_or_default();
         format!("{number:>3} {}", self.label())
     }
 
     /// Names the sender, the receiver and the method.
     pub(super) fn label(&self) -> String {
-        let (from, to) = self.link();
+        let (from, to) = self.route();
         let request = self.message.content().filter(|_| !self.message.is_reply());
         let (method, _) =
             record::variant::named(self.message.method(), request.unwrap_or_default());
@@ -81,7 +79,12 @@ impl Envelope {
 impl fmt::Display for Envelope {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let content = story::message(self.message.content().unwrap_or_default());
-        write!(f, "{}: {}", self.heading(), printing::without_middle(&content, EDGE_CHARS))
+        write!(
+            f,
+            "{}: {}",
+            self.numbered_label(),
+            printing::without_middle(&content, HEAD_TAIL_CHARS)
+        )
     }
 }
 
@@ -89,13 +92,11 @@ impl fmt::Display for Envelope {
 #[derive(Default)]
 pub(super) struct MessageQueue {
     pub(super) envelopes: Vec<Envelope>,
-    /// How many messages there have been.
-    pub(super) count: u64,
+    pub(super) total_sent: u64,
     last_number: u64,
 }
 
 impl MessageQueue {
-    /// Removes the chosen messages.
     pub(super) fn take(&mut self, is_chosen: &dyn Fn(&Envelope) -> bool) -> Vec<Envelope> {
         self.envelopes.extract_if(.., |envelope| is_chosen(envelope)).collect()
     }
@@ -104,7 +105,7 @@ impl MessageQueue {
     /// seed, so the numbers follow the links.
     pub(super) fn assign_ids(&mut self) -> &[Envelope] {
         self.envelopes
-            .sort_by_key(|envelope| (envelope.number.unwrap_or(u64::MAX), envelope.link()));
+            .sort_by_key(|envelope| (envelope.number.unwrap_or(u64::MAX), envelope.route()));
         let first = self.envelopes.partition_point(|envelope| envelope.number.is_some());
         for envelope in &mut self.envelopes[first..] {
             self.last_number += 1;

@@ -9,33 +9,33 @@ use super::participants::name;
 const WEIGHT_FACTORS: [u64; 4] = [0, 1, 1, 3];
 
 /// A kind with at least this weight drives the protocol, so no trial disables it.
-const ESSENTIAL_WEIGHT: u64 = 40;
+const ALWAYS_ENABLED_WEIGHT: u64 = 40;
 
 /// The candidate commands from which `lab search` samples the next one.
 #[derive(Debug)]
 pub struct Moves {
-    all: Vec<Move>,
+    all: Vec<Candidate>,
     /// The commands of lab parts that are not implemented yet.
-    without: Vec<String>,
+    excluded: Vec<String>,
 }
 
 #[derive(Debug)]
-struct Move {
+struct Candidate {
     kind: &'static str,
     weight: u64,
     lines: String,
     peers: Vec<usize>,
-    at_least: usize,
+    min_peers: usize,
 }
 
 impl Moves {
-    pub(super) fn new(without: &[String]) -> Self {
-        Moves { all: Vec::new(), without: without.to_vec() }
+    pub(super) fn new(excluded: &[String]) -> Self {
+        Moves { all: Vec::new(), excluded: excluded.to_vec() }
     }
 
     /// Returns whether this command's lab part is implemented, as far as the search knows.
     pub fn allows(&self, word: &str) -> bool {
-        !self.without.iter().any(|it| it == word)
+        !self.excluded.iter().any(|it| it == word)
     }
 
     /// Adds one line, or several with `; ` between them. `$` stands for a new word. All moves of a
@@ -54,16 +54,21 @@ impl Moves {
         at_least: usize,
     ) {
         if peers.len() >= at_least && lines.split(' ').all(|word| self.allows(word)) {
-            self.all.push(Move { kind, weight, lines, peers: peers.to_vec(), at_least });
+            self.all.push(Candidate {
+                kind,
+                weight,
+                lines,
+                peers: peers.to_vec(),
+                min_peers: at_least,
+            });
         }
     }
 
-    /// Adds the commands that apply to the pending messages.
-    pub(super) fn add_message_moves(&mut self, stage: &Stage) {
+    pub(super) fn add_message_commands(&mut self, stage: &Stage) {
         let mut links = Vec::new();
         stage.queue.with(|queue| {
             for envelope in &queue.envelopes {
-                links.push((envelope.link(), envelope.is_held, envelope.message.is_reply()));
+                links.push((envelope.route(), envelope.is_held, envelope.message.is_reply()));
             }
         });
         links.sort_unstable();
@@ -92,32 +97,32 @@ impl Moves {
         let mut left = random.below(total);
         for (candidate, weight) in self.all.iter().zip(weights) {
             if left < weight {
-                return Some(candidate.with_peers(random));
+                return Some(candidate.with_random_peers(random));
             }
             left -= weight;
         }
         unreachable!("the weights add up to the total")
     }
 
-    fn weight(&self, candidate: &Move, bias_seed: u64) -> u64 {
+    fn weight(&self, candidate: &Candidate, bias_seed: u64) -> u64 {
         let key = candidate
             .kind
             .bytes()
             .fold(bias_seed, |key, byte| key.wrapping_mul(31) ^ u64::from(byte));
         let factor =
             WEIGHT_FACTORS[Generator::from_seed(key).below(WEIGHT_FACTORS.len() as u64) as usize];
-        let factor = if candidate.weight >= ESSENTIAL_WEIGHT { factor.max(1) } else { factor };
+        let factor = if candidate.weight >= ALWAYS_ENABLED_WEIGHT { factor.max(1) } else { factor };
         let same_kind = self.all.iter().filter(|other| other.kind == candidate.kind).count() as u64;
         1000 * candidate.weight * factor / same_kind
     }
 }
 
-impl Move {
-    fn with_peers(&self, random: &mut Generator) -> String {
+impl Candidate {
+    fn with_random_peers(&self, random: &mut Generator) -> String {
         let mut peers = self.peers.clone();
         random.shuffle(&mut peers);
         // The smaller of two sizes, because small groups make the logs differ.
-        let sizes = [(); 2].map(|()| random.between(self.at_least as u64, peers.len() as u64));
+        let sizes = [(); 2].map(|()| random.between(self.min_peers as u64, peers.len() as u64));
         peers.truncate(sizes[0].min(sizes[1]) as usize);
         peers.sort_unstable();
         self.lines.replace('*', &Vec::from_iter(peers.into_iter().map(name)).join(" "))

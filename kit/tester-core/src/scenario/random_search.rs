@@ -12,7 +12,7 @@ use record::search::{Answer, End, Line, Question};
 
 use super::controller::Stage;
 use super::lab::{self, Lab};
-use super::participants::Cast;
+use super::participants::PartyCounts;
 use super::player::Player;
 use super::random_commands::Moves;
 use super::transcript::{AbortReason, Transcript};
@@ -22,7 +22,7 @@ use crate::driver::single_run::{Test, run_once};
 use crate::run::locks::Shared;
 use crate::run::test_name::TestName;
 
-/// The number of random lines before the lab's ending.
+/// The number of random lines before the lab's final checks.
 const RANDOM_LINES: usize = 40;
 
 /// The limit per trial. A correct Raft sends a few thousand messages at most.
@@ -30,8 +30,8 @@ const MAX_MESSAGES: u64 = 20_000;
 
 #[derive(Clone)]
 enum LineSource {
-    Given(VecDeque<String>),
-    Random { seed: u64, without: Vec<String> },
+    Fixed(VecDeque<String>),
+    Random { seed: u64, excluded: Vec<String> },
 }
 
 /// Answers the questions on the standard input, until it ends.
@@ -50,13 +50,13 @@ fn send(answer: &Answer) {
 pub(super) fn answer<L: Lab>(name: &TestName, question: Question, emit: fn(&Answer)) -> Answer {
     match question {
         Question::Draw { .. } if L::SIZES.is_empty() => Answer::NoSearch,
-        Question::Draw { seed, without } => {
+        Question::Draw { seed, without: excluded } => {
             let size = Generator::from_seed(!seed).below(L::SIZES.len() as u64);
-            let source = LineSource::Random { seed, without };
+            let source = LineSource::Random { seed, excluded };
             Answer::End(run::<L>(name, seed, L::SIZES[size as usize], source, emit))
         }
         Question::Play { seed, servers, lines } => {
-            Answer::End(run::<L>(name, seed, servers, LineSource::Given(lines.into()), emit))
+            Answer::End(run::<L>(name, seed, servers, LineSource::Fixed(lines.into()), emit))
         }
         Question::Complete { scenario, words } => {
             Answer::Words(Player::new::<L>().next_words(&scenario, &words))
@@ -73,9 +73,9 @@ fn run<L: Lab>(
 ) -> End {
     let transcript = Arc::<Shared<Transcript>>::default();
     let played = Arc::<Shared<Vec<String>>>::default();
-    let without = match &source {
-        LineSource::Given(_) => Vec::new(),
-        LineSource::Random { without, .. } => without.clone(),
+    let excluded = match &source {
+        LineSource::Fixed(_) => Vec::new(),
+        LineSource::Random { excluded, .. } => excluded.clone(),
     };
     let body = {
         let transcript = Arc::clone(&transcript);
@@ -83,8 +83,8 @@ fn run<L: Lab>(
         move |context: &Context| {
             // Resolving the callers of a failed trial is slow, and they are never shown.
             labrt::fork::skip_callers();
-            let cast = Cast { servers, clients: L::CLIENTS };
-            let mut stage = Stage::new(context, cast, Arc::clone(&transcript));
+            let parties = PartyCounts { servers, clients: L::CLIENTS };
+            let mut stage = Stage::new(context, parties, Arc::clone(&transcript));
             stage.max_messages = MAX_MESSAGES;
             play::<L>(stage, source.clone(), &|text| {
                 played.with(|played| played.push(text.to_owned()));
@@ -104,7 +104,7 @@ fn run<L: Lab>(
     let Some(failure) = outcome.failure() else { return End::Passed };
     let kind = outcome.finding.kind;
     if kind == FailureKind::Todo
-        && let Some(part) = unimplemented_part::<L>(&played.get(), &without)
+        && let Some(part) = unimplemented_part::<L>(&played.get(), &excluded)
     {
         return End::Unwritten(part.to_owned());
     }
@@ -112,7 +112,7 @@ fn run<L: Lab>(
         (FailureKind::NoProgress, Some(AbortReason::GoalUnreachable), _) => End::Refused,
         (FailureKind::NoProgress, Some(AbortReason::LimitExceeded), _) => End::Flooded,
         (FailureKind::BrokenRule, ..) => {
-            End::Failed(kind, outcome.breach.first().unwrap_or(&failure.message).clone())
+            End::Failed(kind, outcome.violation_lines.first().unwrap_or(&failure.message).clone())
         }
         (FailureKind::Panic | FailureKind::Todo, _, Some(location)) => {
             End::Failed(kind, format!("{}\nat {location}", failure.message))
@@ -123,41 +123,42 @@ fn run<L: Lab>(
 
 /// Returns the command of the latest part that these lines need, since parts are written in order.
 /// A lab's ending may need the second part without naming it.
-fn unimplemented_part<L: Lab>(lines: &[String], without: &[String]) -> Option<&'static str> {
+fn unimplemented_part<L: Lab>(lines: &[String], excluded: &[String]) -> Option<&'static str> {
     let words = Vec::from_iter(lines.iter().flat_map(|line| line.split(' ')));
     let named = L::LATER_PARTS.iter().rfind(|part| words.contains(part));
-    let second = L::LATER_PARTS.first().filter(|&part| !without.iter().any(|it| it == part));
+    let second = L::LATER_PARTS.first().filter(|&part| !excluded.iter().any(|it| it == part));
     named.or(second).copied()
 }
 
 /// Mirrors the file player step by step, so that a saved script reproduces the run.
 fn play<L: Lab>(stage: Stage, source: LineSource, emit: &dyn Fn(&str)) {
-    let cast = stage.cast;
-    let lab: L = lab::begin(stage);
+    let parties = stage.parties;
+    let lab: L = lab::start_cluster(stage);
     let commands = commands::all::<L>();
     let forms = Vec::from_iter(commands.iter().map(|command| command.form));
     let (mut lines, mut sampling) = match source {
-        LineSource::Given(lines) => (lines, None),
-        LineSource::Random { seed, without } => {
-            (VecDeque::new(), Some((Generator::from_seed(seed), seed, without)))
+        LineSource::Fixed(lines) => (lines, None),
+        LineSource::Random { seed, excluded } => {
+            (VecDeque::new(), Some((Generator::from_seed(seed), seed, excluded)))
         }
     };
     for count in 0.. {
         lab.states();
         lab.stage().assign_ids();
         if lines.is_empty()
-            && let Some((random, bias_seed, without)) = &mut sampling
+            && let Some((random, bias_seed, excluded)) = &mut sampling
         {
             let is_last = count >= RANDOM_LINES;
-            let sampled =
-                moves(&lab, without, is_last).sample(random, *bias_seed).unwrap_or_default();
+            let sampled = candidate_commands(&lab, excluded, is_last)
+                .sample(random, *bias_seed)
+                .unwrap_or_default();
             let sampled = sampled.replace('$', &format!("c{count}"));
             lines.extend(sampled.split_terminator("; ").map(str::to_owned));
             sampling.take_if(|_| is_last);
         }
         let Some(line) = lines.pop_front() else { return };
         emit(&line);
-        match parser::parse(&forms, &Vec::from_iter(line.split(' ')), cast) {
+        match parser::parse(&forms, &Vec::from_iter(line.split(' ')), parties) {
             Ok((command, arguments)) => (commands[command].run)(&lab, &arguments),
             // Shrinking has removed the server that this line names.
             Err(why) => lab.stage().refuse(&why),
@@ -166,14 +167,14 @@ fn play<L: Lab>(stage: Stage, source: LineSource, emit: &dyn Fn(&str)) {
 }
 
 /// Asks the lab for candidates unobserved, so that its locks do not affect the schedule.
-fn moves<L: Lab>(lab: &L, without: &[String], is_last: bool) -> Moves {
-    let mut moves = Moves::new(without);
+fn candidate_commands<L: Lab>(lab: &L, excluded: &[String], is_last: bool) -> Moves {
+    let mut moves = Moves::new(excluded);
     let asked = labrt::sync::peek_at(labrt::time::peek(), || {
         if is_last {
             lab.endings(&mut moves);
         } else {
             lab.moves(&mut moves);
-            moves.add_message_moves(lab.stage());
+            moves.add_message_commands(lab.stage());
         }
     });
     asked.expect("a lab lists its moves without waiting");

@@ -3,7 +3,7 @@
 use record::scenario::Invalid;
 
 use super::parser::{self, Arguments};
-use super::participants::{Cast, MAX_SERVERS};
+use super::participants::{MAX_SERVERS, PartyCounts};
 
 const MAX_COMMANDS: usize = 1000;
 
@@ -12,13 +12,13 @@ const MAX_COMMAND_CHARS: usize = 500;
 const SERVERS_PATTERN: &str = "servers NUMBER";
 const SEED_PATTERN: &str = "seed NUMBER";
 
-/// The forms that come before all others, and their help.
+/// The patterns and help texts of the commands that must come first.
 pub(super) const SETUP_COMMANDS: [(&str, &str); 2] = [
     (SERVERS_PATTERN, "start the cluster; this comes first"),
     (SEED_PATTERN, "before `servers`: always play with this seed"),
 ];
 
-/// A scenario whose lines are all commands.
+/// A parsed scenario.
 #[derive(Debug, Default)]
 pub(super) struct Script {
     /// The path of its file.
@@ -32,18 +32,17 @@ pub(super) struct Script {
 pub(super) struct Line {
     pub(super) number: usize,
     pub(super) text: String,
-    /// The index of its form.
-    pub(super) command: usize,
+    pub(super) command_index: usize,
     pub(super) arguments: Arguments,
     /// Why the line may not check what its author means.
     pub(super) warning: Option<String>,
 }
 
 impl Line {
-    /// Returns its words if its command begins with `definer`, perhaps after `try`.
-    fn defined_words(&self, definer: &str) -> &[String] {
+    /// Returns its words if its command begins with `defining_verb`, perhaps after `try`.
+    fn defined_words(&self, defining_verb: &str) -> &[String] {
         match self.text.split(' ').find(|word| !word.eq_ignore_ascii_case("try")) {
-            Some(first) if first.eq_ignore_ascii_case(definer) => &self.arguments.words,
+            Some(first) if first.eq_ignore_ascii_case(defining_verb) => &self.arguments.words,
             _ => &[],
         }
     }
@@ -74,16 +73,21 @@ impl Script {
         Some(self.lines.first()?.arguments.number as usize)
     }
 
-    /// Looks for words that no command `definer` introduces: a check for the absence of such a word
-    /// could never fail. If the file may be old, this is only a warning, because it must still play.
-    pub(super) fn check_words(&mut self, definer: &str, may_be_old: bool) -> Result<(), Invalid> {
-        let all =
-            Vec::from_iter(self.lines.iter().flat_map(|it| it.defined_words(definer)).cloned());
+    /// Rejects words that no `defining_verb` introduces, because asserting their absence could
+    /// never fail. A file that may predate this check gets only a warning, so that it still runs.
+    pub(super) fn check_undefined_words(
+        &mut self,
+        defining_verb: &str,
+        may_be_old: bool,
+    ) -> Result<(), Invalid> {
+        let all = Vec::from_iter(
+            self.lines.iter().flat_map(|it| it.defined_words(defining_verb)).cloned(),
+        );
         let mut so_far = 0;
         for line in &mut self.lines {
-            so_far += line.defined_words(definer).len();
+            so_far += line.defined_words(defining_verb).len();
             if let Some(word) = line.arguments.words.iter().find(|word| !all.contains(word)) {
-                let mut message = format!("no `{definer}` has `{word}`");
+                let mut message = format!("no `{defining_verb}` has `{word}`");
                 let nearest = all.iter().min_by_key(|it| strsim::damerau_levenshtein(it, word));
                 if let Some(nearest) = nearest {
                     message += &format!("; did you mean `{nearest}`?");
@@ -95,7 +99,7 @@ impl Script {
             } else if let Some(word) =
                 line.arguments.words.iter().find(|word| !all[..so_far].contains(word))
             {
-                line.warning = Some(format!("only a later `{definer}` has `{word}`"));
+                line.warning = Some(format!("only a later `{defining_verb}` has `{word}`"));
             }
         }
         Ok(())
@@ -115,9 +119,9 @@ impl Script {
         if self.lines.len() == MAX_COMMANDS {
             return Err(format!("a scenario has at most {MAX_COMMANDS} commands"));
         }
-        let cast = Cast { servers: self.servers().unwrap_or(MAX_SERVERS), clients };
-        let (command, arguments) = parser::parse(forms, words, cast)?;
-        match (forms[command], self.servers()) {
+        let parties = PartyCounts { servers: self.servers().unwrap_or(MAX_SERVERS), clients };
+        let (command_index, arguments) = parser::parse(forms, words, parties)?;
+        match (forms[command_index], self.servers()) {
             (SEED_PATTERN, None) => self.seed = Some(arguments.number),
             (SEED_PATTERN, Some(_)) => return Err("`seed` must come before `servers`".into()),
             (SERVERS_PATTERN, Some(_)) => return Err("the cluster has been started already".into()),
@@ -125,7 +129,7 @@ impl Script {
                 return Err(format!("a cluster has 1 to {MAX_SERVERS} servers"));
             }
             (SERVERS_PATTERN, None) | (_, Some(_)) => {
-                self.lines.push(Line { number, text, command, arguments, warning: None });
+                self.lines.push(Line { number, text, command_index, arguments, warning: None });
             }
             (_, None) => return Err("start the cluster first, for example with `servers 3`".into()),
         }

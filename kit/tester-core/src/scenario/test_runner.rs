@@ -1,4 +1,4 @@
-//! Runs scenarios as tests.
+//! Runs scenarios (scripts that control every clock and message) under `cargo test`.
 
 use std::io::{self, ErrorKind};
 use std::panic::Location;
@@ -14,7 +14,7 @@ use super::script::Script;
 use super::{interactive, random_search};
 use crate::driver::scenario_queue::ScenarioQueue;
 use crate::driver::single_run::Test;
-use crate::driver::{must_be_alone, run_test};
+use crate::driver::{must_run_serially, run_test};
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::test_name::TestName;
@@ -64,7 +64,7 @@ where
     let own = Arc::clone(&scenarios);
     let body = Arc::new(move |context: &Context| play(context, cases[own.current()]));
     let test = Test { scenarios: Some(scenarios), ..Test::new(name, body) };
-    run_test(&test, &options(), must_be_alone(RunOptions::from_env()));
+    run_test(&test, &options(), must_run_serially(RunOptions::from_env()));
 }
 
 /// Returns the folder of the caller's lab, from the top of the workspace.
@@ -141,7 +141,7 @@ fn run(name: TestName, rules: &'static str, player: &Player, files: Vec<(PathBuf
         context.checks_rules(rules);
         play(context, script, &Observer::default());
     });
-    run_test(&test, &options(), must_be_alone(RunOptions::from_env()));
+    run_test(&test, &options(), must_run_serially(RunOptions::from_env()));
 }
 
 /// Returns a test that calls `play` with each script.

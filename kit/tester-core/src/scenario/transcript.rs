@@ -5,12 +5,10 @@ use super::pending_messages::Envelope;
 /// A line shows at most this many different messages that have arrived or were lost.
 const MAX_MESSAGES: usize = 40;
 
-/// Why a command was aborted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum AbortReason {
     /// It cannot reach its goal. That can happen to correct servers.
     GoalUnreachable,
-    /// The scenario has exceeded a limit.
     LimitExceeded,
 }
 
@@ -20,13 +18,12 @@ pub(super) struct Transcript {
     pub(super) abort_reason: Option<AbortReason>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.
     pub(super) location: Option<String>,
-    /// Each text with the number of times that it has happened.
+    /// Each distinct line with its repeat count.
     messages: Vec<(String, usize)>,
-    omitted: usize,
+    omitted_count: usize,
     /// The latest reply that has arrived from each party.
     replies: Vec<(usize, String)>,
-    /// The distinct calls whose requests were dropped.
-    dropped: Vec<String>,
+    dropped_calls: Vec<String>,
     remarks: Vec<String>,
 }
 
@@ -39,49 +36,52 @@ impl Transcript {
         } else if self.messages.len() < MAX_MESSAGES {
             self.messages.push((text, 1));
         } else {
-            self.omitted += 1;
+            self.omitted_count += 1;
         }
     }
 
     pub(super) fn add_reply(&mut self, reply: &Envelope) {
-        let (from, _) = reply.link();
+        let (from, _) = reply.route();
         self.replies.retain(|(party, _)| *party != from);
         self.replies.push((from, format!("last reply: {}", reply.to_string().trim_start())));
     }
 
     pub(super) fn add_dropped(&mut self, envelope: &Envelope) {
-        self.add("lost", &envelope.heading());
+        self.add("lost", &envelope.numbered_label());
         let call = envelope.label();
-        if !envelope.message.is_reply() && !self.dropped.contains(&call) {
-            self.dropped.push(call);
+        if !envelope.message.is_reply() && !self.dropped_calls.contains(&call) {
+            self.dropped_calls.push(call);
         }
     }
 
     pub(super) fn add_waiting(&mut self, envelopes: &[Envelope]) {
         for envelope in envelopes {
-            self.remark(format!(
+            self.add_remark(format!(
                 "{:7} {envelope}",
                 if envelope.is_held { "held" } else { "waits" }
             ));
         }
     }
 
-    pub(super) fn remark(&mut self, text: String) {
+    pub(super) fn add_remark(&mut self, text: String) {
         self.remarks.push(text);
     }
 
     /// Returns the report lines of a failed command: the latest replies and the dropped calls.
-    pub(super) fn evidence(&self) -> Vec<String> {
+    pub(super) fn failure_lines(&self) -> Vec<String> {
         let mut lines = Vec::from_iter(self.replies.iter().map(|(_, text)| text.clone()));
-        if !self.dropped.is_empty() {
-            lines.push(format!("the scenario dropped these calls: {}", self.dropped.join(", ")));
+        if !self.dropped_calls.is_empty() {
+            lines.push(format!(
+                "the scenario dropped these calls: {}",
+                self.dropped_calls.join(", ")
+            ));
         }
         lines
     }
 
     /// Returns the lines and resets the transcript.
     pub(super) fn take(&mut self) -> Vec<String> {
-        let Transcript { messages, omitted, remarks, .. } = std::mem::take(self);
+        let Transcript { messages, omitted_count: omitted, remarks, .. } = std::mem::take(self);
         let mut lines = Vec::new();
         for (text, count) in messages {
             lines.push(if count > 1 { format!("{text} ({count} times)") } else { text });

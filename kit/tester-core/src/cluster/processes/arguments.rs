@@ -9,7 +9,7 @@ use labrt::storage::{Change, Persister, SaveObserver};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::socket::{Address, Link, Message, direct_end};
+use super::socket::{Address, Connection, Message, direct_end};
 use crate::cluster::node::Setup;
 use crate::run::locks::Shared;
 
@@ -20,7 +20,7 @@ pub trait Argument {
     /// Adds this value to the arguments of a child.
     fn send(self, to: &mut Outgoing);
 
-    /// Takes, in the same order, what [`send`](Self::send) has added.
+    /// Reads back what [`send`](Self::send) added, in the same order.
     fn receive(from: &mut Incoming) -> Self;
 }
 
@@ -35,7 +35,7 @@ pub struct Outgoing {
 }
 
 impl Outgoing {
-    /// Adds data.
+    /// Appends a serializable value.
     pub fn value<T: Serialize>(&mut self, value: &T) {
         self.values.push(codec::encode(value).into());
     }
@@ -49,11 +49,11 @@ impl Outgoing {
 /// The arguments of a child, in the child.
 pub struct Incoming {
     pub(super) values: std::vec::IntoIter<Bytes>,
-    pub(super) link: Arc<Link>,
+    pub(super) link: Arc<Connection>,
 }
 
 impl Incoming {
-    /// Takes data.
+    /// Deserializes the next value.
     ///
     /// # Panics
     ///
@@ -65,8 +65,8 @@ impl Incoming {
 }
 
 macro_rules! impl_by_value {
-    ($($impl_by_value:ty),+) => {$(
-        impl Argument for $impl_by_value {
+    ($($type:ty),+) => {$(
+        impl Argument for $type {
             fn send(self, to: &mut Outgoing) {
                 to.value(&self);
             }
@@ -88,7 +88,7 @@ impl Argument for ClientEnd {
 
     fn receive(from: &mut Incoming) -> Self {
         let number = from.value();
-        from.link.end(Address::End(number))
+        from.link.client_end(Address::EndByIndex(number))
     }
 }
 
@@ -110,7 +110,7 @@ impl Argument for MakeEnd {
 
     fn receive(from: &mut Incoming) -> Self {
         let link = Arc::clone(&from.link);
-        Arc::new(move |name| link.end(Address::Named(name.to_owned())))
+        Arc::new(move |name| link.client_end(Address::EndByName(name.to_owned())))
     }
 }
 
@@ -138,8 +138,8 @@ impl Argument for Setup {
 
 /// Sends the saves of a child to the test.
 struct SaveForwarder {
-    link: Arc<Link>,
-    /// The snapshot that the test has. Most servers pass it again with every save.
+    link: Arc<Connection>,
+    /// The snapshot last sent to the test. Most servers pass the same one with every save.
     snapshot: Shared<Bytes>,
 }
 

@@ -8,7 +8,7 @@ use labrpc::{ClientEnd, Service};
 use log::{Log, Metadata, Record};
 
 use super::arguments::Incoming;
-use super::socket::{Link, Message, direct_end};
+use super::socket::{Connection, Message, direct_end};
 use crate::platform;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
@@ -31,14 +31,14 @@ pub(super) type ServiceList = Vec<(String, Vec<String>)>;
 type EntryPoint = fn(&mut Incoming) -> Vec<Service>;
 
 /// The functions that a child can run, by name.
-static FUNCTIONS: Shared<Vec<(&str, EntryPoint)>> = Shared::new(Vec::new());
+static ENTRY_POINTS: Shared<Vec<(&str, EntryPoint)>> = Shared::new(Vec::new());
 
 /// The end to the services of this child, once its function has returned.
 static SERVICES: Shared<Option<ClientEnd>> = Shared::new(None);
 
 /// Registers a function before `main`. For this crate's macros only.
 pub fn register(name: &'static str, main: EntryPoint) {
-    FUNCTIONS.with(|functions| functions.push((name, main)));
+    ENTRY_POINTS.with(|functions| functions.push((name, main)));
 }
 
 /// In a child, serves the test and never returns.
@@ -46,7 +46,8 @@ pub(crate) fn serve_if_child() {
     if std::env::var_os(CHILD_ENV_VAR).is_none() {
         return;
     }
-    let link = Link::new(platform::connect_to_parent().expect("the standard input is the socket"));
+    let link =
+        Connection::new(platform::connect_to_parent().expect("the standard input is the socket"));
     report_panics(Arc::clone(&link));
     let starter = Arc::clone(&link);
     let starter = direct_end(vec![
@@ -54,7 +55,7 @@ pub(crate) fn serve_if_child() {
     ]);
     link.receive(&mut |message| {
         if let Message::Call(call) = message {
-            link.answer(call, SERVICES.get().unwrap_or_else(|| starter.clone()));
+            link.serve_call(call, SERVICES.get().unwrap_or_else(|| starter.clone()));
         }
     });
     // The test process has exited, perhaps on a signal. No thread may delay our exit.
@@ -65,12 +66,12 @@ fn host_service() -> Service {
     Service::new("tester::Host").method("Memory", |(): ()| crate::run::allocator::live_bytes())
 }
 
-fn start_services(link: &Arc<Link>, (name, values, level): StartArgs) -> ServiceList {
+fn start_services(link: &Arc<Connection>, (name, values, level): StartArgs) -> ServiceList {
     // A test that has installed its own logger keeps it.
     if log::set_boxed_logger(Box::new(Logger(Arc::clone(link)))).is_ok() {
         log::set_max_level(level.parse().expect("the test sends the name of a level"));
     }
-    let (_, main) = (FUNCTIONS.get().into_iter().find(|(known, _)| *known == name))
+    let (_, main) = (ENTRY_POINTS.get().into_iter().find(|(known, _)| *known == name))
         .expect("the child is the same program as the test");
     let mut services = main(&mut Incoming { values: values.into_iter(), link: Arc::clone(link) });
     let service_list = services.iter().map(|one| (one.name().to_owned(), one.methods())).collect();
@@ -80,7 +81,7 @@ fn start_services(link: &Arc<Link>, (name, values, level): StartArgs) -> Service
 }
 
 /// Makes a panic in any thread end the child, because with threads it would end the run.
-fn report_panics(link: Arc<Link>) {
+fn report_panics(link: Arc<Connection>) {
     std::panic::set_hook(Box::new(move |info| {
         let payload = info.payload();
         let text = payload.downcast_ref::<String>().map(String::as_str);
@@ -98,7 +99,7 @@ fn report_panics(link: Arc<Link>) {
 }
 
 /// Sends the debug lines of a child to the test, which adds the time and the server.
-struct Logger(Arc<Link>);
+struct Logger(Arc<Connection>);
 
 impl Log for Logger {
     fn enabled(&self, _: &Metadata<'_>) -> bool {

@@ -22,12 +22,11 @@ type Reply = Result<Option<Bytes>, String>;
 /// The target of a call in the other process.
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) enum Address {
-    /// The services of the child.
-    Own,
+    ChildServices,
     /// The end with this number among the child's arguments.
-    End(usize),
+    EndByIndex(usize),
     /// The end that `make_end` returns for this name.
-    Named(String),
+    EndByName(String),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -37,7 +36,7 @@ pub(super) struct Call {
     method: String,
     argument: Bytes,
     /// The time until the caller's deadline. The two processes have different clocks.
-    nanos: Option<u64>,
+    timeout_nanos: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -52,27 +51,25 @@ pub(super) enum Message {
     Panic(String, Option<String>, String),
 }
 
-pub(super) struct Link {
+pub(super) struct Connection {
     socket: File,
-    /// Held while a thread writes a message.
     write_lock: Mutex<()>,
     calls: Mutex<PendingCalls>,
 }
 
 #[derive(Default)]
 struct PendingCalls {
-    count: u64,
-    waiting: BTreeMap<u64, OneshotSender<Reply>>,
+    last_id: u64,
+    reply_senders: BTreeMap<u64, OneshotSender<Reply>>,
     is_closed: bool,
 }
 
-impl Link {
+impl Connection {
     pub(super) fn new(socket: File) -> Arc<Self> {
-        Arc::new(Link { socket, write_lock: Mutex::new(()), calls: Mutex::default() })
+        Arc::new(Connection { socket, write_lock: Mutex::new(()), calls: Mutex::default() })
     }
 
-    /// Returns an end whose calls go to this address.
-    pub(super) fn end(self: &Arc<Self>, to: Address) -> ClientEnd {
+    pub(super) fn client_end(self: &Arc<Self>, to: Address) -> ClientEnd {
         self.end_with_timeout(to, NO_TIMEOUT)
     }
 
@@ -105,7 +102,7 @@ impl Link {
         while let Some(message) = next() {
             match message {
                 Message::Reply(id, reply) => {
-                    if let Some(caller) = self.calls.lock().waiting.remove(&id) {
+                    if let Some(caller) = self.calls.lock().reply_senders.remove(&id) {
                         caller.send_after(Duration::ZERO, reply);
                     }
                 }
@@ -115,9 +112,10 @@ impl Link {
     }
 
     /// Serves a call from the other process on a new thread, and sends the reply back.
-    pub(super) fn answer(self: &Arc<Self>, call: Call, end: ClientEnd) {
-        let Call { id, method, argument, nanos, .. } = call;
-        let deadline = nanos.map(|nanos| Instant::now() + Duration::from_nanos(nanos));
+    pub(super) fn serve_call(self: &Arc<Self>, call: Call, end: ClientEnd) {
+        let Call { id, method, argument, timeout_nanos, .. } = call;
+        let deadline =
+            timeout_nanos.map(|timeout_nanos| Instant::now() + Duration::from_nanos(timeout_nanos));
         // A call may wait forever, and must not keep the socket open meanwhile.
         let link = Arc::downgrade(self);
         thread::go(method.clone(), move || {
@@ -138,7 +136,7 @@ impl Link {
 
 /// A client end in the other process.
 struct RemoteEnd {
-    link: Arc<Link>,
+    link: Arc<Connection>,
     to: Address,
     timeout: Duration,
 }
@@ -155,14 +153,14 @@ impl Transport for RemoteEnd {
         if calls.is_closed {
             return Ok(None);
         }
-        calls.count += 1;
-        let id = calls.count;
-        calls.waiting.insert(id, caller);
+        calls.last_id += 1;
+        let id = calls.last_id;
+        calls.reply_senders.insert(id, caller);
         drop(calls);
-        let nanos = deadline.map(|deadline| (deadline - Instant::now()).as_nanos() as u64);
+        let timeout_nanos = deadline.map(|deadline| (deadline - Instant::now()).as_nanos() as u64);
         let (to, method, argument) =
             (self.to.clone(), method.to_string(), argument.into_bytes().into());
-        self.link.send(&Message::Call(Call { id, to, method, argument, nanos }));
+        self.link.send(&Message::Call(Call { id, to, method, argument, timeout_nanos }));
         match reply.recv_timeout(self.timeout).unwrap_or(Ok(None)) {
             Ok(reply) => Ok(reply.map(|bytes| Payload::from_wire(bytes.into()))),
             Err(text) => Err(CallError::Remote { text }),
@@ -170,11 +168,11 @@ impl Transport for RemoteEnd {
     }
 }
 
-/// Returns an end that leads straight to these services, without a network.
+/// Returns a client end that calls these services directly, without a network.
 pub(super) fn direct_end(services: Vec<labrpc::Service>) -> ClientEnd {
-    struct Direct(labrpc::Server);
+    struct DirectTransport(labrpc::Server);
 
-    impl Transport for Direct {
+    impl Transport for DirectTransport {
         fn call(
             &self,
             method: MethodName<'_>,
@@ -186,5 +184,5 @@ pub(super) fn direct_end(services: Vec<labrpc::Service>) -> ClientEnd {
     }
 
     let server = services.into_iter().fold(labrpc::Server::new(), labrpc::Server::with_service);
-    ClientEnd::new(Direct(server))
+    ClientEnd::new(DirectTransport(server))
 }

@@ -20,7 +20,7 @@ use super::PROCESSES;
 use super::arguments::Outgoing;
 use super::child_main::{CHILD_ENV_VAR, START_METHOD, ServiceList, StartArgs};
 use super::proxies::{DESCRIBE_METHOD, IS_LEADER_METHOD};
-use super::socket::{Address, Link, Message};
+use super::socket::{Address, Connection, Message};
 use crate::cluster::node::Node;
 use crate::platform;
 use crate::run::locks::Shared;
@@ -31,7 +31,7 @@ const MAX_OUTPUT_LINES: usize = 20;
 /// How long a report waits for a child's description, or for the rest of its output.
 const REPORT_TIMEOUT: Duration = Duration::from_millis(500);
 
-/// A child of the test. Dropping this value kills the child.
+/// A child process of the test. Dropping this value kills it.
 pub struct Process {
     child: Arc<Child>,
     service_list: ServiceList,
@@ -45,23 +45,23 @@ impl Process {
     #[doc(hidden)]
     pub fn start(function: &str, mut arguments: Outgoing) -> Self {
         let name = function.rsplit("::").next().unwrap_or(function);
-        let (socket, theirs) = platform::socket_pair().unwrap_or_else(|e| cannot_start(&e));
+        let (socket, theirs) = platform::socket_pair().unwrap_or_else(|e| fail_to_spawn(&e));
         let server = thread::server();
         let child = Arc::new(Child {
             server,
             name: server.map_or_else(|| format!("a {name}"), |id| format!("S{id}")),
-            link: Link::new(socket),
+            link: Connection::new(socket),
             handle: Mutex::new(None),
             is_ready: AtomicBool::new(false),
             is_paused: AtomicBool::new(false),
             is_killed: AtomicBool::new(false),
-            output: Shared::default(),
+            output_tail: Shared::default(),
         });
         let test = PROCESSES.with(|table| {
             table.children.retain(|child| !child.is_killed());
             table.children.push(Arc::clone(&child));
-            table.has_started = true;
-            table.test.clone()
+            table.has_spawned_child = true;
+            table.test_path.clone()
         });
         let values = std::mem::take(&mut arguments.values);
         let start: StartArgs = (function.to_owned(), values, log::max_level().to_string());
@@ -71,17 +71,17 @@ impl Process {
             let watcher = Builder::new().name(format!("watcher of {}", child.name));
             watcher.spawn(move || watched.watch(&test, theirs, &arguments))
         })
-        .unwrap_or_else(|error| cannot_start(&error));
+        .unwrap_or_else(|error| fail_to_spawn(&error));
         // Without a reply the run is over, or the watcher has failed it.
         let service_list =
-            child.end().call(START_METHOD, &start).unwrap_or_else(|| thread::shut_down());
+            child.client_end().call(START_METHOD, &start).unwrap_or_else(|| thread::shut_down());
         child.is_ready.store(true, SeqCst);
         Process { child, service_list, was_leader: AtomicBool::new(false) }
     }
 
     /// Returns an end to the child's services. Its calls do not cross the network.
     pub fn end(&self) -> ClientEnd {
-        self.child.end()
+        self.child.client_end()
     }
 
     /// Calls a method of the child, bypassing the network. Returns `None` if it has exited.
@@ -129,7 +129,7 @@ impl Node for Process {
         }
         self.child
             .link
-            .end_with_timeout(Address::Own, REPORT_TIMEOUT)
+            .end_with_timeout(Address::ChildServices, REPORT_TIMEOUT)
             .call(DESCRIBE_METHOD, &())
             .flatten()
     }
@@ -145,20 +145,19 @@ pub(super) struct Child {
     /// The id of the server, or `None` for a client.
     pub(super) server: Option<usize>,
     name: String,
-    link: Arc<Link>,
+    link: Arc<Connection>,
     /// `None` once the child is reaped, so that no signal hits a reused process id.
     handle: Mutex<Option<std::process::Child>>,
     /// Whether the child has arranged to end with its parent, even during a pause.
     is_ready: AtomicBool,
     is_paused: AtomicBool,
     is_killed: AtomicBool,
-    /// The last lines that the child has printed.
-    output: Shared<VecDeque<String>>,
+    output_tail: Shared<VecDeque<String>>,
 }
 
 impl Child {
-    pub(super) fn end(&self) -> ClientEnd {
-        self.link.end(Address::Own)
+    pub(super) fn client_end(&self) -> ClientEnd {
+        self.link.client_end(Address::ChildServices)
     }
 
     pub(super) fn is_killed(&self) -> bool {
@@ -176,7 +175,7 @@ impl Child {
     fn reap(&self) -> Option<ExitStatus> {
         let mut handle = self.handle.lock();
         let mut child = handle.take()?;
-        // A child that has ended by itself keeps its status.
+        // Killing a child that has already exited does not change its exit status.
         child.kill().and_then(|()| child.wait()).ok()
     }
 
@@ -213,7 +212,7 @@ impl Child {
         for line in lines.skip_while(|line| line.is_empty() || line == b"running 1 test") {
             let line = String::from_utf8_lossy(&line).into_owned();
             printing::to_captured_stderr(format!("{}: {line}\n", self.name));
-            self.output.with(|last| {
+            self.output_tail.with(|last| {
                 last.push_back(line);
                 last.drain(..last.len().saturating_sub(MAX_OUTPUT_LINES));
             });
@@ -225,12 +224,12 @@ impl Child {
         match message {
             Message::Call(call) => {
                 let end = match &call.to {
-                    Address::End(number) => arguments.ends[*number].clone(),
-                    Address::Named(name) => arguments.make_end.as_ref()?(name),
-                    Address::Own => unreachable!("the test has no services of its own"),
+                    Address::EndByIndex(number) => arguments.ends[*number].clone(),
+                    Address::EndByName(name) => arguments.make_end.as_ref()?(name),
+                    Address::ChildServices => unreachable!("the test has no services of its own"),
                 };
                 // A closed network ends the calling thread, which must not affect the watcher.
-                thread::on_behalf_of(self.server, || self.link.answer(call, end));
+                thread::on_behalf_of(self.server, || self.link.serve_call(call, end));
             }
             Message::Save(head, kept, appended, snapshot) => {
                 let append = |log: &mut Vec<u8>| log.extend_from_slice(&appended);
@@ -267,7 +266,7 @@ impl Watcher {
     /// If the child ends by itself. The panic fails the run at once.
     fn watch(&self, test: &str, socket: File, arguments: &Outgoing) {
         let child = &self.0;
-        let Some(output) = child.spawn(test, socket).unwrap_or_else(|e| cannot_start(&e)) else {
+        let Some(output) = child.spawn(test, socket).unwrap_or_else(|e| fail_to_spawn(&e)) else {
             return;
         };
         let collector = Arc::clone(child);
@@ -292,7 +291,7 @@ impl Watcher {
             let message = format!("the process of {} has ended by itself{status}", child.name);
             Failure { message, location: None, thread: thread::label(), time: Duration::ZERO }
         });
-        let lines = child.output.get();
+        let lines = child.output_tail.get();
         if !lines.is_empty() && death.todo().is_none() {
             death.message += &format!("\nthe last lines of {}:", child.name);
             lines.iter().for_each(|line| death.message += &format!("\n  {line}"));
@@ -308,6 +307,6 @@ impl Drop for Watcher {
     }
 }
 
-fn cannot_start(error: &io::Error) -> ! {
+fn fail_to_spawn(error: &io::Error) -> ! {
     crate::fail!(Shortage, "the system cannot start another process: {error}")
 }

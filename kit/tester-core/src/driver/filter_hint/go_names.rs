@@ -1,9 +1,9 @@
-//! Finds the tests that a filter of `go test -run` selects in the course.
+//! Maps a `go test -run` filter from MIT's handouts to the corresponding Rust tests.
 //!
 //! A test's name in Go has the same words as its name here: `TestFigure82C` is
 //! `figure_8_2C`. A filter is a part of such a name, and may have the tag of any year.
 
-use super::{TORTURE, leaf, tag};
+use super::{TORTURE, leaf, part_tag};
 
 /// Whether a filter is written like a name in Go: `Partition`, `Wc`, `Test4`.
 pub(super) fn is_go_name(filter: &str) -> bool {
@@ -16,8 +16,7 @@ pub(super) fn normalize(name: &str) -> String {
     record::name::normalize(leaf(name))
 }
 
-/// Returns the course's tests that a filter selects.
-pub(super) fn select<'a>(filter: &str, tests: &'a [String]) -> Vec<&'a str> {
+pub(super) fn matching_tests<'a>(filter: &str, tests: &'a [String]) -> Vec<&'a str> {
     let wanted = normalize(filter);
     let is_whole_name = filter.contains("Test") || filter.contains("::");
     // Matches begin at a word: Go's filters are case-sensitive, so `Reliable` skips `Unreliable`.
@@ -28,23 +27,23 @@ pub(super) fn select<'a>(filter: &str, tests: &'a [String]) -> Vec<&'a str> {
     };
     let select = |matches: &dyn Fn(&str, &str) -> bool| -> Vec<&str> {
         let is_selected = |test: &&str| {
-            let tag = tag(test).filter(|tag| *tag != TORTURE).map(str::to_lowercase);
+            let tag = part_tag(test).filter(|tag| *tag != TORTURE).map(str::to_lowercase);
             tag.is_some_and(|tag| endings(test).iter().any(|ending| matches(ending, &tag)))
         };
         tests.iter().map(String::as_str).filter(is_selected).collect()
     };
     let in_this_year = select(&|ending, _| ending.starts_with(&wanted));
-    let Some((words, letter)) = without_tag(&wanted).filter(|_| in_this_year.is_empty()) else {
+    let Some((words, letter)) = split_part_tag(&wanted).filter(|_| in_this_year.is_empty()) else {
         return in_this_year;
     };
-    // Most parts have kept their letter when the labs got new numbers.
+    // Most lab parts kept their letter when the labs were renumbered.
     let has_words = |ending: &str, tag: &str| ending.strip_suffix(tag) == Some(words);
     let same_letter = select(&|ending, tag| has_words(ending, tag) && tag.ends_with(letter));
     if same_letter.is_empty() { select(&has_words) } else { same_letter }
 }
 
 /// Splits `figure83c` into `figure8` and the letter of the tag.
-fn without_tag(name: &str) -> Option<(&str, char)> {
+fn split_part_tag(name: &str) -> Option<(&str, char)> {
     let letter = name.chars().next_back().filter(char::is_ascii_lowercase)?;
     let words = name.strip_suffix(letter)?.strip_suffix(|c: char| c.is_ascii_digit())?;
     Some((words, letter))
@@ -52,11 +51,12 @@ fn without_tag(name: &str) -> Option<(&str, char)> {
 
 /// Returns the arguments of `cargo test` that select these tests, and no other test of the
 /// course: one name, the words that all names have, or a list.
-pub(super) fn arguments(meant: &[&str], tests: &[String]) -> String {
+pub(super) fn cargo_filter(meant: &[&str], tests: &[String]) -> String {
     let [first, _, ..] = meant else { return meant.concat() };
     let selects_them = |filter: &String| {
         let is_right = |test: &String| {
-            test.contains(filter) == meant.contains(&test.as_str()) || tag(test) == Some(TORTURE)
+            test.contains(filter) == meant.contains(&test.as_str())
+                || part_tag(test) == Some(TORTURE)
         };
         tests.iter().all(is_right)
     };

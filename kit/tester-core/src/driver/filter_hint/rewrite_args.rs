@@ -6,18 +6,18 @@ use std::path::Path;
 use record::name::{last_word, leaf};
 use record::replaced;
 
-use super::{filters, is_tag, list_tests};
+use super::{filters, is_part_tag, list_tests};
 use crate::run::options::WORKSPACE_FILE;
 
 /// The name suffix of a test that the workspace's course year did not have.
 const OTHER_YEAR_TAG: &str = "OTHER";
 
 /// Returns the libtest arguments that run all requested tests of a binary.
-pub(super) fn rewritten(binary: &str, arguments: &[String]) -> Vec<String> {
+pub(super) fn rewrite(binary: &str, arguments: &[String]) -> Vec<String> {
     if has_option(arguments, "--list") || has_option(arguments, "--bench") {
         return arguments.to_vec();
     }
-    let mut rewritten = with_successors(binary, arguments);
+    let mut rewritten = redirect_replaced_tests(binary, arguments);
     if !has_option(arguments, "--ignored") && !has_option(arguments, "--include-ignored") {
         rewritten.splice(..0, options_for_other_years(arguments));
     }
@@ -29,7 +29,7 @@ fn has_option(arguments: &[String], option: &str) -> bool {
 }
 
 /// Replaces each filter that selects only a replaced test.
-fn with_successors(binary: &str, arguments: &[String]) -> Vec<String> {
+fn redirect_replaced_tests(binary: &str, arguments: &[String]) -> Vec<String> {
     let mut changed = arguments.to_vec();
     for (index, filter) in filters(arguments) {
         for (old, new) in replaced::tests(binary) {
@@ -51,7 +51,7 @@ fn options_for_other_years(arguments: &[String]) -> Vec<String> {
     let mut requested = Vec::new();
     for (_, filter) in filters(arguments) {
         // Listing tests spawns a process, which is too slow for dstest's thousands of runs.
-        let may_ask = if is_exact { is_other_year(filter) } else { !is_tag(filter) };
+        let may_ask = if is_exact { is_other_year(filter) } else { !is_part_tag(filter) };
         if filter.ends_with(OTHER_YEAR_TAG) || may_ask && Path::new(WORKSPACE_FILE).exists() {
             let selected = list_tests(&[filter]);
             if selected.iter().all(|test| is_other_year(test)) {

@@ -11,21 +11,21 @@ pub(crate) struct Injection {
     pub(super) point: u64,
     pub(in crate::faults) kind: Kind,
     /// The number of workload steps until the fault ends; 0 for a brief fault.
-    pub(in crate::faults) steps: usize,
+    pub(in crate::faults) duration_steps: usize,
 }
 
 impl Injection {
     /// Reads the fields of the edit `fault:POINT:KIND:STEPS`.
     pub(crate) fn parse(point: &str, kind: &str, steps: &str) -> Option<Self> {
         let kind = *Kind::ALL.iter().find(|known| kebab_name(**known) == kind)?;
-        Some(Injection { point: point.parse().ok()?, kind, steps: steps.parse().ok()? })
+        Some(Injection { point: point.parse().ok()?, kind, duration_steps: steps.parse().ok()? })
     }
 }
 
 /// Formats the fault for `LAB_EDITS`.
 impl fmt::Display for Injection {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "fault:{}:{}:{}", self.point, kebab_name(self.kind), self.steps)
+        write!(f, "fault:{}:{}:{}", self.point, kebab_name(self.kind), self.duration_steps)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Counts a workload's injection points, and starts and ends the faults planned for them.
+//! Counts the points at which a test can inject a fault, and starts and ends the planned faults.
 
 use std::ops::Range;
 
@@ -6,7 +6,7 @@ use labrt::stall::{self, Stop};
 use labrt::time::{self, Duration};
 
 use super::late_copies::{self, AnsweredRequest};
-use super::{BRIEF_DURATION, Injection, MAX_DURATION};
+use super::{BRIEF_FAULT_DURATION, Injection, MAX_DURATION};
 use crate::faults::fault_log::{Incident, IncidentKind};
 use crate::faults::held_messages::Trigger;
 use crate::faults::{Class, Crashes, Fault, Faults, Kind, Parties};
@@ -27,8 +27,7 @@ pub(in crate::faults) enum Point<'a> {
 type Party = Option<usize>;
 
 impl Point<'_> {
-    /// Returns the faults that can happen here.
-    fn kinds(&self) -> &'static [Kind] {
+    fn possible_faults(&self) -> &'static [Kind] {
         use Kind::*;
         match self {
             Point::Stop(_) => &[Stall],
@@ -42,8 +41,7 @@ impl Point<'_> {
         }
     }
 
-    /// Returns the party that acts.
-    pub(super) fn party(&self) -> Party {
+    pub(super) fn acting_party(&self) -> Party {
         match *self {
             Point::Stop(stop) => stop.server,
             Point::Message { from, .. } => from,
@@ -54,7 +52,7 @@ impl Point<'_> {
     /// Describes the effect of a fault at this point.
     fn describe(&self, kind: Kind) -> String {
         let name = |party: Party| party.map_or("a client".to_owned(), |id| format!("S{id}"));
-        let who = name(self.party());
+        let who = name(self.acting_party());
         let (is_request, method, to) = match *self {
             Point::Stop(Stop { site, .. }) => {
                 let file = printing::with_slashes(site.file());
@@ -95,23 +93,23 @@ pub(in crate::faults) struct Scope {
     /// The parties that a fault may hit.
     pub(in crate::faults) victims: Parties,
     /// The ids of the servers of each cluster.
-    pub(in crate::faults) groups: Vec<(Range<usize>, Crashes)>,
+    pub(in crate::faults) clusters: Vec<(Range<usize>, Crashes)>,
 }
 
 impl Scope {
     /// Returns whether a point is a message between two servers of one cluster.
     pub(super) fn is_intra_cluster(&self, point: &Point<'_>) -> bool {
         let Point::Message { from: Some(from), to: Some(to), .. } = point else { return false };
-        self.groups.iter().any(|(ids, _)| ids.contains(from) && ids.contains(to))
+        self.clusters.iter().any(|(ids, _)| ids.contains(from) && ids.contains(to))
     }
 
     /// Returns whether the rules of the lab allow this fault at this point.
     fn allows(&self, kind: Kind, point: &Point<'_>, faults: &Faults) -> bool {
-        let party = point.party();
+        let party = point.acting_party();
         let is_victim = |party| self.victims.has(party);
         let is_down = |id| faults.machine(id).is_some_and(|machine| machine.has_failed());
         let has_crashes = |wanted| {
-            let mut groups = self.groups.iter().filter(|(_, crashes)| *crashes == wanted);
+            let mut groups = self.clusters.iter().filter(|(_, crashes)| *crashes == wanted);
             let id = party.filter(|_| is_victim(party))?;
             groups.find(|(ids, _)| ids.contains(&id)).map(|(ids, _)| ids.clone())
         };
@@ -139,24 +137,20 @@ pub(in crate::faults) struct ActiveWorkload {
     point_count: u64,
     /// The faults that end at a later step.
     ongoing: Vec<OngoingFault>,
-    /// Whether an expected situation has failed to occur.
-    has_missed: bool,
+    missed_situation: bool,
 }
 
 struct OngoingFault {
-    /// What the report calls the fault.
     name: String,
-    /// The number of steps until the fault ends.
-    steps: usize,
-    /// When the fault ends in any case.
-    until: Duration,
-    held: HeldResource,
+    steps_left: usize,
+    expires_at: Duration,
+    resource: HeldResource,
 }
 
 /// What a lasting fault must release.
 enum HeldResource {
     Thread(u32),
-    Cut(Fault),
+    LinkCut(Fault),
     /// [`HeldMessages`](crate::faults::held_messages::HeldMessages) counts the steps for it.
     Message,
     /// The requests of a method since the fault began.
@@ -164,9 +158,8 @@ enum HeldResource {
 }
 
 impl Injection {
-    /// Returns how long the fault lasts at most.
-    pub(in crate::faults) fn limit(&self) -> Duration {
-        if self.steps == 0 { BRIEF_DURATION } else { MAX_DURATION }
+    pub(in crate::faults) fn max_duration(&self) -> Duration {
+        if self.duration_steps == 0 { BRIEF_FAULT_DURATION } else { MAX_DURATION }
     }
 }
 
@@ -180,12 +173,16 @@ impl Kind {
 
 impl Faults {
     pub(super) fn begin_workload(&self, scope: Scope, runs: u64) {
-        let earlier = scope.context.trial().with(|trial| trial.runs.replace(runs));
+        let earlier = scope.context.trial().with(|trial| trial.run_budget.replace(runs));
         assert!(earlier.is_none(), "a test has one sweep");
         // In real time, the numbering of points differs between runs.
         if labrt::clock() == labrt::Clock::Virtual {
-            let active =
-                ActiveWorkload { scope, point_count: 0, ongoing: Vec::new(), has_missed: false };
+            let active = ActiveWorkload {
+                scope,
+                point_count: 0,
+                ongoing: Vec::new(),
+                missed_situation: false,
+            };
             self.0.workload.with(|workload| *workload = Some(active));
             self.sync_thread_faults();
         }
@@ -196,12 +193,12 @@ impl Faults {
         self.0.workload.with(|workload| {
             let Some(ActiveWorkload { scope, ongoing, .. }) = workload else { return false };
             scope.context.trial().with(|trial| trial.candidates.has_restart = true);
-            ongoing.iter().any(|fault| matches!(fault.held, HeldResource::Copies(..)))
+            ongoing.iter().any(|fault| matches!(fault.resource, HeldResource::Copies(..)))
         })
     }
 
     /// Keeps the request of a reply, if this run repeats its method.
-    pub(in crate::faults) fn keep_copy(
+    pub(in crate::faults) fn save_for_resend(
         &self,
         reply: Point<'_>,
         request: impl Fn() -> AnsweredRequest,
@@ -209,7 +206,7 @@ impl Faults {
         self.0.workload.with(|workload| {
             let Some(ActiveWorkload { scope, ongoing, .. }) = workload else { return };
             for fault in ongoing {
-                if let HeldResource::Copies(repeated, requests) = &mut fault.held
+                if let HeldResource::Copies(repeated, requests) = &mut fault.resource
                     && matches!(reply, Point::Message { method, .. } if method == repeated)
                     && scope.allows(Kind::Repeated, &reply, self)
                 {
@@ -226,14 +223,14 @@ impl Faults {
 
     /// Reports the first situation that a run without faults misses. The later ones depend on it.
     #[track_caller]
-    pub(super) fn report_missed(&self, situation: &str) {
+    pub(super) fn report_missed_situation(&self, situation: &str) {
         let context = self.0.workload.with(|workload| {
-            let active = workload.as_mut().filter(|active| !active.has_missed)?;
-            active.has_missed = true;
+            let active = workload.as_mut().filter(|active| !active.missed_situation)?;
+            active.missed_situation = true;
             Some(active.scope.context.clone())
         });
         let Some(context) = context else { return };
-        if context.trial().with(|trial| trial.injected > 0) {
+        if context.trial().with(|trial| trial.injected_count > 0) {
             return;
         }
         let text = format!("even without faults, the test never observed that {situation}");
@@ -248,21 +245,24 @@ impl Faults {
         let now = time::peek();
         let ended = self.0.workload.with(|workload| {
             let ActiveWorkload { scope, ongoing, .. } = workload.as_mut()?;
-            scope.context.trial().with(|trial| trial.candidates.step(now));
-            ongoing.iter_mut().for_each(|fault| fault.steps -= 1);
-            let ended = Vec::from_iter(ongoing.extract_if(.., |fault| fault.steps == 0));
+            scope.context.trial().with(|trial| trial.candidates.record_step(now));
+            ongoing.iter_mut().for_each(|fault| fault.steps_left -= 1);
+            let ended = Vec::from_iter(ongoing.extract_if(.., |fault| fault.steps_left == 0));
             Some((scope.context.clone(), ended))
         });
         let Some((context, ended)) = ended else { return false };
-        let has_copies = ended.iter().any(|fault| matches!(fault.held, HeldResource::Copies(..)));
-        for OngoingFault { name, held, .. } in ended.into_iter().filter(|fault| now < fault.until) {
+        let has_copies =
+            ended.iter().any(|fault| matches!(fault.resource, HeldResource::Copies(..)));
+        for OngoingFault { name, resource, .. } in
+            ended.into_iter().filter(|fault| now < fault.expires_at)
+        {
             context.log_incident(Incident::now(IncidentKind::Reached {
                 name,
                 state: state.to_owned(),
             }));
-            match held {
+            match resource {
                 HeldResource::Thread(thread) => stall::release_thread(thread),
-                HeldResource::Cut(cut) => self.retain(|active| active.fault != cut),
+                HeldResource::LinkCut(cut) => self.retain(|active| active.fault != cut),
                 HeldResource::Message => {}
                 HeldResource::Copies(_, requests) => late_copies::deliver(requests),
             }
@@ -277,24 +277,24 @@ impl Faults {
         let (injection, cut) = self.0.workload.with(|workload| {
             let active = workload.as_mut()?;
             let (injection, name) = active.visit_point(&point, self)?;
-            Some((injection, active.begin(injection, name, &point)))
+            Some((injection, active.begin_fault(injection, name, &point)))
         })?;
         self.record_hit(injection.kind);
-        cut.inspect(|&cut| self.inject(cut, injection.limit()));
+        cut.inspect(|&cut| self.inject(cut, injection.max_duration()));
         Some(injection)
     }
 }
 
 impl ActiveWorkload {
-    /// Lists a point, or returns its fault and the fault's name.
+    /// Records a point as a candidate, or returns its planned fault and that fault's name.
     fn visit_point(&mut self, point: &Point<'_>, faults: &Faults) -> Option<(Injection, String)> {
         let number = self.point_count;
         self.point_count += 1;
         let is_allowed = |kind: &Kind| self.scope.allows(*kind, point, faults);
-        let kinds = point.kinds().iter().copied();
+        let kinds = point.possible_faults().iter().copied();
         self.scope.context.trial().with(|trial| {
-            let Some(&next) = trial.faults.get(trial.injected) else {
-                if trial.lists_points {
+            let Some(&next) = trial.faults.get(trial.injected_count) else {
+                if trial.collects_candidates {
                     trial.candidates.add(number, point, kinds.filter(is_allowed), &self.scope);
                 }
                 return None;
@@ -303,41 +303,47 @@ impl ActiveWorkload {
             if next.point != number || !kinds.filter(is_allowed).any(|kind| kind == next.kind) {
                 return None;
             }
-            trial.injected += 1;
+            trial.injected_count += 1;
             let name = match trial.faults.len() {
                 1 => "the fault".to_owned(),
-                _ => format!("fault {}", trial.injected),
+                _ => format!("fault {}", trial.injected_count),
             };
             Some((next, name))
         })
     }
 
     /// Logs a fault and schedules its end. Returns it if it cuts a link.
-    fn begin(&mut self, injection: Injection, name: String, point: &Point<'_>) -> Option<Fault> {
-        let Injection { kind, steps, .. } = injection;
+    fn begin_fault(
+        &mut self,
+        injection: Injection,
+        name: String,
+        point: &Point<'_>,
+    ) -> Option<Fault> {
+        let Injection { kind, duration_steps: steps_left, .. } = injection;
         let now = time::peek();
         let mut text = point.describe(kind);
-        if kind.has_duration() && steps == 0 {
-            text.push_str(&format!(", for {BRIEF_DURATION:?}"));
+        if kind.has_duration() && steps_left == 0 {
+            text.push_str(&format!(", for {BRIEF_FAULT_DURATION:?}"));
         }
         self.scope
             .context
             .log_incident(Incident::now(IncidentKind::Sweep { name: name.clone(), text }));
-        let held = match (kind, *point) {
+        let resource = match (kind, *point) {
             (_, Point::Stop(stop)) => HeldResource::Thread(stop.thread),
             (Kind::OneWay | Kind::Deaf, Point::Message { from: Some(from), to: Some(to), .. }) => {
-                HeldResource::Cut(kind.of(to).against(from))
+                HeldResource::LinkCut(kind.of(to).against(from))
             }
             (Kind::Repeated, Point::Message { method, .. }) => {
                 HeldResource::Copies(method.to_owned(), Vec::new())
             }
             _ => HeldResource::Message,
         };
-        let cut = if let HeldResource::Cut(cut) = held { Some(cut) } else { None };
-        if steps > 0 {
+        let cut = if let HeldResource::LinkCut(cut) = resource { Some(cut) } else { None };
+        if steps_left > 0 {
             // Late copies expire one by one.
-            let until = if kind == Kind::Repeated { Duration::MAX } else { now + MAX_DURATION };
-            self.ongoing.push(OngoingFault { name, steps, until, held });
+            let expires_at =
+                if kind == Kind::Repeated { Duration::MAX } else { now + MAX_DURATION };
+            self.ongoing.push(OngoingFault { name, steps_left, expires_at, resource });
         } else {
             self.scope.context.log_incident(Incident::now(IncidentKind::Heal));
         }

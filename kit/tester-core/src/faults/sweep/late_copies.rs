@@ -15,7 +15,7 @@ const COPY_INTERVAL: Duration = Duration::from_millis(1);
 const MAX_BURST_TIME: Duration = Duration::from_millis(100);
 
 pub(in crate::faults) struct AnsweredRequest {
-    pub(in crate::faults) at: Duration,
+    pub(in crate::faults) time: Duration,
     pub(in crate::faults) to: Option<usize>,
     pub(in crate::faults) bytes: Vec<u8>,
     /// Sends a copy, and does not wait for the reply.
@@ -26,9 +26,9 @@ pub(in crate::faults) struct AnsweredRequest {
 pub(super) fn deliver(requests: Vec<AnsweredRequest>) {
     let mut seen = BTreeSet::new();
     let mut copies = Vec::new();
-    for AnsweredRequest { at, to, bytes, resend } in requests.into_iter().rev() {
+    for AnsweredRequest { time, to, bytes, resend } in requests.into_iter().rev() {
         // The rules say "seconds later", so a server need not recognise a request forever.
-        if time::peek() + MAX_BURST_TIME < at + MAX_DURATION && seen.insert((to, bytes)) {
+        if time::peek() + MAX_BURST_TIME < time + MAX_DURATION && seen.insert((to, bytes)) {
             copies.push(resend);
         }
     }

@@ -15,7 +15,7 @@ use super::{Injection, MAX_DURATION, Point, Scope};
 use crate::faults::{Class, Kind};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Family {
+enum FaultFamily {
     /// A thread stalls between two locks or atomics, where it would not wait by itself.
     Preemption,
     /// Any other stall is much like a late message or timer.
@@ -31,15 +31,15 @@ enum Family {
     TestCode,
 }
 
-impl Family {
+impl FaultFamily {
     /// Returns how long the family waits between two of its turns.
-    fn interval(self) -> usize {
+    fn round_robin_stride(self) -> usize {
         match self {
-            Family::Preemption | Family::ExternalMessage => 2,
-            Family::Message => 4,
-            Family::Crash | Family::Stall => 8,
-            Family::LinkCut => 16,
-            Family::TestCode => 1 << 16,
+            FaultFamily::Preemption | FaultFamily::ExternalMessage => 2,
+            FaultFamily::Message => 4,
+            FaultFamily::Crash | FaultFamily::Stall => 8,
+            FaultFamily::LinkCut => 16,
+            FaultFamily::TestCode => 1 << 16,
         }
     }
 }
@@ -52,16 +52,16 @@ struct Candidate {
     time: Duration,
     /// The number of preceding workload steps.
     step: usize,
-    family: Family,
+    family: FaultFamily,
     /// A hash of the kind, and of the line or method.
     site_hash: u64,
     /// A hash of the parties, and of the size of the message.
-    circumstances: u64,
+    context_hash: u64,
 }
 
 impl Candidate {
-    fn injection(&self, steps: usize) -> Injection {
-        Injection { point: self.point, kind: self.kind, steps }
+    fn injection(&self, duration_steps: usize) -> Injection {
+        Injection { point: self.point, kind: self.kind, duration_steps }
     }
 }
 
@@ -73,8 +73,7 @@ pub(crate) struct Candidates {
     first_replies: Vec<Candidate>,
     /// Whether the leaders can restart after the last step.
     pub(super) has_restart: bool,
-    /// The start time of each workload step.
-    steps: Vec<Duration>,
+    step_start_times: Vec<Duration>,
     /// The threads that have locked or used an atomic in the code under test, and have not
     /// sent or waited since.
     recent_lockers: BTreeSet<u32>,
@@ -85,11 +84,10 @@ pub(crate) struct Candidates {
 }
 
 impl Candidates {
-    pub(super) fn step(&mut self, time: Duration) {
-        self.steps.push(time);
+    pub(super) fn record_step(&mut self, time: Duration) {
+        self.step_start_times.push(time);
     }
 
-    /// Adds the faults of a point.
     pub(super) fn add(
         &mut self,
         number: u64,
@@ -100,7 +98,7 @@ impl Candidates {
         let stall_family =
             if let Point::Stop(stop) = point { Some(self.classify_stall(stop)) } else { None };
         // Most code saves at a single line, so the preceding stall point distinguishes its callers.
-        let (site_hash, circumstances) = match *point {
+        let (site_hash, context_hash) = match *point {
             Point::Stop(stop) => (hash(stop.place), hash(stop.server)),
             Point::Message { method, bytes, from, to, .. } => {
                 (hash(method), hash((from, to, bytes)))
@@ -109,25 +107,25 @@ impl Candidates {
         };
         // The lock of the storage counts as the caller's, but a stall there is just a slow disk.
         if let (Point::Save(_), Some(last)) = (point, self.entries.last_mut())
-            && (last.family, last.point + 1) == (Family::Preemption, number)
+            && (last.family, last.point + 1) == (FaultFamily::Preemption, number)
         {
-            last.family = Family::Stall;
+            last.family = FaultFamily::Stall;
         }
         for kind in kinds {
             let family = stall_family.unwrap_or(match (kind, kind.class()) {
-                (_, Class::Restarts | Class::Deaths) => Family::Crash,
-                (Kind::OneWay | Kind::Deaf, _) => Family::LinkCut,
-                _ if scope.is_intra_cluster(point) => Family::Message,
-                _ => Family::ExternalMessage,
+                (_, Class::Restarts | Class::Deaths) => FaultFamily::Crash,
+                (Kind::OneWay | Kind::Deaf, _) => FaultFamily::LinkCut,
+                _ if scope.is_intra_cluster(point) => FaultFamily::Message,
+                _ => FaultFamily::ExternalMessage,
             });
             let entry = Candidate {
                 point: number,
                 kind,
                 time: time::peek(),
-                step: self.steps.len(),
+                step: self.step_start_times.len(),
                 family,
                 site_hash: hash((site_hash, kind as usize)),
-                circumstances,
+                context_hash,
             };
             if kind != Kind::Repeated {
                 self.entries.push(entry);
@@ -138,13 +136,13 @@ impl Candidates {
     }
 
     /// Records that a thread reached a stall point, and returns the family of a stall there.
-    fn classify_stall(&mut self, stop: &Stop) -> Family {
+    fn classify_stall(&mut self, stop: &Stop) -> FaultFamily {
         if stop.has_waited {
             self.recent_lockers.remove(&stop.thread);
         }
         let file = printing::with_slashes(stop.site.file());
         if labrt::is_framework(&file) {
-            return Family::TestCode;
+            return FaultFamily::TestCode;
         }
         self.recent_sites = [self.last_site.insert(stop.thread, stop.place).flatten(), stop.place];
         let is_test_file = is_test_file(&file);
@@ -154,26 +152,28 @@ impl Candidates {
             self.recent_lockers.insert(stop.thread);
         }
         match (is_test_file, has_locked && is_access) {
-            (true, _) => Family::TestCode,
-            (false, true) => Family::Preemption,
-            (false, false) => Family::Stall,
+            (true, _) => FaultFamily::TestCode,
+            (false, true) => FaultFamily::Preemption,
+            (false, false) => FaultFamily::Stall,
         }
     }
 
-    /// Returns all faults, in the order in which they should be tried.
-    pub(crate) fn ordered(&self, rng: &mut Generator) -> Vec<Injection> {
-        self.interleaved(rng).into_iter().map(|(entry, steps)| entry.injection(steps)).collect()
+    pub(crate) fn in_trial_order(&self, rng: &mut Generator) -> Vec<Injection> {
+        self.interleave_families(rng)
+            .into_iter()
+            .map(|(entry, steps)| entry.injection(steps))
+            .collect()
     }
 
     /// Returns all faults, and the length of the prefix that tries each kind at each site in the
     /// code under test, both briefly and for longer.
-    pub(crate) fn coverage_first(&self, rng: &mut Generator) -> (Vec<Injection>, u64) {
+    pub(crate) fn ordered_for_coverage(&self, rng: &mut Generator) -> (Vec<Injection>, u64) {
         let mut covered = BTreeSet::new();
         let mut first = Vec::new();
         let mut rest = Vec::new();
-        for (entry, steps) in self.interleaved(rng) {
+        for (entry, steps) in self.interleave_families(rng) {
             let case = (entry.family, entry.site_hash, steps == 0);
-            if entry.family != Family::TestCode && covered.insert(case) {
+            if entry.family != FaultFamily::TestCode && covered.insert(case) {
                 first.push(entry.injection(steps));
             } else {
                 rest.push(entry.injection(steps));
@@ -184,7 +184,7 @@ impl Candidates {
 
     /// Returns the faults that deliver late copies: one for each method and each later step.
     pub(crate) fn late_copies(&self) -> Vec<Injection> {
-        let last = self.steps.len() + usize::from(self.has_restart);
+        let last = self.step_start_times.len() + usize::from(self.has_restart);
         let mut all = Vec::new();
         for entry in &self.first_replies {
             all.extend((1..=last - entry.step).map(|steps| entry.injection(steps)));
@@ -193,19 +193,19 @@ impl Candidates {
     }
 
     /// Returns each entry with each number of steps that it can last.
-    fn interleaved(&self, rng: &mut Generator) -> Vec<(&Candidate, usize)> {
+    fn interleave_families(&self, rng: &mut Generator) -> Vec<(&Candidate, usize)> {
         let mut all = Vec::new();
         for entry in &self.entries {
-            let later = self.steps[entry.step..].iter();
+            let later = self.step_start_times[entry.step..].iter();
             let reachable = later.take_while(|&&time| time < entry.time + MAX_DURATION).count();
             // If the next step is too far away, the fault ends at its limit.
             let max_steps = if entry.kind.has_duration() { reachable.max(1) } else { 0 };
             all.extend((0..=max_steps).map(|steps| (entry, steps)));
         }
         rng.shuffle(&mut all);
-        round_robin(&mut all, |&(e, steps)| ((e.site_hash, e.circumstances, e.step, steps), 1));
+        round_robin(&mut all, |&(e, steps)| ((e.site_hash, e.context_hash, e.step, steps), 1));
         round_robin(&mut all, |(entry, _)| ((entry.family, entry.site_hash), 1));
-        round_robin(&mut all, |(entry, _)| (entry.family, entry.family.interval()));
+        round_robin(&mut all, |(entry, _)| (entry.family, entry.family.round_robin_stride()));
         all
     }
 }
@@ -238,7 +238,7 @@ fn hash(value: impl Hash) -> u64 {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_folders_around_a_package_do_not_make_it_a_test() {
+    fn is_test_file_ignores_dirs_above_the_package() {
         assert!(!super::is_test_file("/home/tests/raft/src/raft.rs"));
         assert!(super::is_test_file("/usr/src/raft/tests/raft/harness.rs"));
     }

@@ -10,23 +10,22 @@ pub(crate) struct Trial {
     /// The faults of the run, in the order of their points.
     pub(crate) faults: Vec<Injection>,
     /// Whether the run lists the points after its last fault.
-    pub(crate) lists_points: bool,
-    /// The number of faults injected so far.
-    pub(crate) injected: usize,
+    pub(crate) collects_candidates: bool,
+    pub(crate) injected_count: usize,
     /// The test's run budget; `None` if it does not use systematic fault injection.
-    pub(crate) runs: Option<u64>,
+    pub(crate) run_budget: Option<u64>,
     pub(crate) candidates: Candidates,
     /// Whether an earlier trial warned of a leak.
     pub(crate) has_leaked: bool,
 }
 
 impl Trial {
-    /// Returns the first run of a seed. It has no faults, unless `LAB_EDITS` names some.
-    pub(crate) fn first() -> Self {
+    /// Returns a seed's baseline trial. It has no faults, unless `LAB_EDITS` names some.
+    pub(crate) fn baseline() -> Self {
         let edits = RunOptions::edits();
         Trial {
             faults: edits.faults.clone(),
-            lists_points: edits.text.is_empty() || edits.sweeps,
+            collects_candidates: edits.text.is_empty() || edits.runs_all_trials,
             ..Trial::default()
         }
     }
@@ -37,12 +36,12 @@ impl Trial {
     }
 
     /// Returns the value of `LAB_EDITS` that gives a run these faults, if it has any.
-    pub(crate) fn edits(&self) -> Option<String> {
+    pub(crate) fn to_lab_edits(&self) -> Option<String> {
         let edits = Vec::from_iter(self.faults.iter().map(Injection::to_string));
         (!edits.is_empty()).then(|| edits.join(","))
     }
 
-    pub(crate) fn has_all_faults(&self) -> bool {
-        self.injected == self.faults.len()
+    pub(crate) fn injected_all_faults(&self) -> bool {
+        self.injected_count == self.faults.len()
     }
 }

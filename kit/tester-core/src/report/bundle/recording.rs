@@ -14,7 +14,7 @@ use crate::report::logging;
 use crate::report::outcome::Outcome;
 use crate::run::locks::Shared;
 
-/// The events of more calls do not fit into a trace, so earlier ones are not even formatted.
+/// A trace cannot hold the events of more calls, so earlier ones are not even formatted.
 const MAX_RECORDED_CALLS: u64 = 40_000;
 
 /// The step that fails ends within this time.
@@ -25,11 +25,11 @@ pub(crate) struct Recording {
     trace: Arc<Shared<Option<TraceFile>>>,
     log: logging::Recording,
     /// The number of calls before the part that is recorded in full.
-    skipped: u64,
+    skipped_calls: u64,
 }
 
 impl Recording {
-    /// Prepares to record a run again. What leads up to the time `end` matters most.
+    /// Prepares to record a replay, giving priority to the events leading up to `end`.
     pub(crate) fn new(
         draft: &Draft,
         first: &Outcome,
@@ -39,19 +39,19 @@ impl Recording {
         let end = end + END_MARGIN;
         // If the evidence ends before the run does, the number of calls up to it is unknown.
         let totals = first.totals.filter(|_| first.run.stats.lab_time <= end);
-        let skipped = totals.map_or(0, |totals| totals.rpcs.saturating_sub(MAX_RECORDED_CALLS));
+        let skipped_calls =
+            totals.map_or(0, |totals| totals.rpcs.saturating_sub(MAX_RECORDED_CALLS));
         let until = end.as_nanos() as u64;
         let scratch = draft.staging_dir.parent().expect("it is in the hidden folder");
         let trace = Arc::new(Shared::new(Some(TraceFile::new(scratch, until)?)));
         let log = Tail::new(scratch.join(LOG), logging::TAIL_BYTES, until)?;
-        let log = logging::record(log, has_all_levels);
-        Ok(Recording { trace, log, skipped })
+        let log = logging::start_recording(log, has_all_levels);
+        Ok(Recording { trace, log, skipped_calls })
     }
 
-    /// Returns the recorder for the run.
     pub(crate) fn recorder(&self) -> Recorder {
         let trace = Arc::clone(&self.trace);
-        let mut to_skip = self.skipped;
+        let mut to_skip = self.skipped_calls;
         logging::set_replay_capture(to_skip == 0);
         Box::new(move |moment| {
             trace.with(|trace| {
@@ -74,10 +74,10 @@ impl Recording {
         draft.write(TRACE, trace.finish()?)?;
         let kept = self.log.take().finish()?;
         let mut log = kept.lines;
-        if kept.lacks_beginning || self.skipped > 0 {
+        if kept.lacks_beginning || self.skipped_calls > 0 {
             log.insert_str(0, "000000 WARN the log is very long: its beginning is left out\n");
         }
-        if let Some(t) = kept.ends_at {
+        if let Some(t) = kept.truncated_at {
             log += &format!("{:06} WARN the log is very long: its end is left out\n", t / 100_000);
         }
         draft.write(LOG, log)

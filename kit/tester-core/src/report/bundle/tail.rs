@@ -11,56 +11,65 @@ use std::path::PathBuf;
 pub(crate) struct Tail {
     path: PathBuf,
     file: BufWriter<File>,
-    /// The number of bytes in `file`.
-    length: usize,
-    limit: usize,
+    file_bytes: usize,
+    max_bytes: usize,
     /// The time in nanoseconds after which no line replaces an earlier one.
-    until: u64,
+    cutoff_ns: u64,
     has_rotated: bool,
-    ends_at: Option<u64>,
+    truncated_at: Option<u64>,
     /// The first error.
-    result: io::Result<()>,
+    io_result: io::Result<()>,
 }
 
 pub(super) struct RetainedLines {
     pub(super) lines: String,
     pub(super) lacks_beginning: bool,
-    /// The time of the first line after `until` that did not fit.
-    pub(super) ends_at: Option<u64>,
+    /// The time of the first line after `cutoff_ns` that did not fit.
+    pub(super) truncated_at: Option<u64>,
 }
 
 impl Tail {
-    /// Keeps at most `limit` bytes, in temporary files at `path`.
-    pub(super) fn new(path: PathBuf, limit: usize, until: u64) -> io::Result<Self> {
+    /// Keeps at most `max_bytes` bytes, in temporary files at `path`.
+    pub(super) fn new(path: PathBuf, max_bytes: usize, cutoff_ns: u64) -> io::Result<Self> {
         let file = BufWriter::new(File::create(&path)?);
-        let result = Ok(());
-        Ok(Tail { path, file, length: 0, limit, until, has_rotated: false, ends_at: None, result })
+        let io_result = Ok(());
+        Ok(Tail {
+            path,
+            file,
+            file_bytes: 0,
+            max_bytes,
+            cutoff_ns,
+            has_rotated: false,
+            truncated_at: None,
+            io_result,
+        })
     }
 
     /// Returns whether all further lines will be dropped.
     pub(crate) fn has_ended(&self) -> bool {
-        self.ends_at.is_some() || self.result.is_err()
+        self.truncated_at.is_some() || self.io_result.is_err()
     }
 
-    /// Adds a line of the time `t`. [`finish`](Self::finish) returns the first error.
+    /// Adds a line with timestamp `t`. [`finish`](Self::finish) returns the first error.
     pub(crate) fn add(&mut self, t: u64, line: &[u8]) {
-        if t > self.until && (self.has_rotated || self.length + line.len() > self.limit) {
-            self.ends_at.get_or_insert(t);
+        if t > self.cutoff_ns && (self.has_rotated || self.file_bytes + line.len() > self.max_bytes)
+        {
+            self.truncated_at.get_or_insert(t);
         }
         if !self.has_ended() {
-            self.result = self.try_add(line);
+            self.io_result = self.try_add(line);
         }
     }
 
     fn try_add(&mut self, line: &[u8]) -> io::Result<()> {
-        if self.length >= self.limit {
+        if self.file_bytes >= self.max_bytes {
             self.file.flush()?;
             fs::rename(&self.path, self.rotated_path())?;
             self.file = BufWriter::new(File::create(&self.path)?);
             self.has_rotated = true;
-            self.length = 0;
+            self.file_bytes = 0;
         }
-        self.length += line.len();
+        self.file_bytes += line.len();
         self.file.write_all(line)
     }
 
@@ -68,18 +77,17 @@ impl Tail {
         self.path.with_extension("earlier")
     }
 
-    /// Returns the lines that remain.
     pub(super) fn finish(&mut self) -> io::Result<RetainedLines> {
-        std::mem::replace(&mut self.result, Ok(()))?;
+        std::mem::replace(&mut self.io_result, Ok(()))?;
         self.file.flush()?;
         let mut bytes = if self.has_rotated { fs::read(self.rotated_path())? } else { Vec::new() };
         bytes.extend(fs::read(&self.path)?);
-        let mut start = bytes.len().saturating_sub(self.limit);
+        let mut start = bytes.len().saturating_sub(self.max_bytes);
         while 0 < start && start < bytes.len() && bytes[start - 1] != b'\n' {
             start += 1;
         }
         let lines = String::from_utf8_lossy(&bytes[start..]).into_owned();
-        Ok(RetainedLines { lines, lacks_beginning: start > 0, ends_at: self.ends_at })
+        Ok(RetainedLines { lines, lacks_beginning: start > 0, truncated_at: self.truncated_at })
     }
 }
 
@@ -88,25 +96,25 @@ mod tests {
     use super::*;
 
     /// Writes a line of two bytes at each time from 0, with a limit of eleven bytes.
-    fn kept(lines: u8, until: u64) -> (bool, String, Option<u64>) {
+    fn retained_lines(lines: u8, until: u64) -> (bool, String, Option<u64>) {
         let folder = tempfile::tempdir().unwrap();
         let mut tail = Tail::new(folder.path().join("lines"), 11, until).unwrap();
         (0..lines).for_each(|line| tail.add(line.into(), &[b'a' + line, b'\n']));
         let kept = tail.finish().unwrap();
-        (kept.lacks_beginning, kept.lines.replace('\n', ""), kept.ends_at)
+        (kept.lacks_beginning, kept.lines.replace('\n', ""), kept.truncated_at)
     }
 
     #[test]
     fn last_lines_are_kept() {
-        assert_eq!(kept(0, 99), (false, String::new(), None));
-        assert_eq!(kept(5, 99), (false, "abcde".into(), None));
-        assert_eq!(kept(6, 99), (true, "bcdef".into(), None));
-        assert_eq!(kept(16, 99), (true, "lmnop".into(), None));
+        assert_eq!(retained_lines(0, 99), (false, String::new(), None));
+        assert_eq!(retained_lines(5, 99), (false, "abcde".into(), None));
+        assert_eq!(retained_lines(6, 99), (true, "bcdef".into(), None));
+        assert_eq!(retained_lines(16, 99), (true, "lmnop".into(), None));
     }
 
     #[test]
-    fn late_lines_replace_no_others() {
-        assert_eq!(kept(16, 1), (false, "abcde".into(), Some(5)));
-        assert_eq!(kept(16, 8), (true, "efghi".into(), Some(9)));
+    fn lines_after_the_cutoff_evict_nothing() {
+        assert_eq!(retained_lines(16, 1), (false, "abcde".into(), Some(5)));
+        assert_eq!(retained_lines(16, 8), (true, "efghi".into(), Some(9)));
     }
 }

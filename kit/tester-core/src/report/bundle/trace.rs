@@ -1,4 +1,4 @@
-//! The trace of a bundle: one line of JSON for each event, sorted by time.
+//! Writes a failed run's trace file: one line of JSON for each event, sorted by time.
 
 use std::io;
 use std::path::Path;
@@ -20,17 +20,17 @@ pub(super) struct TraceFile {
     outline: Outline,
     outline_lines: Tail,
     /// The time of the latest event that was not offered to `tail`.
-    skipped: Option<u64>,
+    last_skipped_nanos: Option<u64>,
 }
 
 impl TraceFile {
-    /// Creates an empty trace, with temporary files in a folder. For `until`, see [`Tail`].
+    /// Creates an empty trace, with temporary files in `folder`. `until` is the [`Tail`] cutoff.
     pub(super) fn new(folder: &Path, until: u64) -> io::Result<Self> {
         Ok(TraceFile {
             tail: Tail::new(folder.join("last"), MAX_TAIL_BYTES, until)?,
             outline: Outline::default(),
             outline_lines: Tail::new(folder.join("outline"), usize::MAX, u64::MAX)?,
-            skipped: None,
+            last_skipped_nanos: None,
         })
     }
 
@@ -43,7 +43,7 @@ impl TraceFile {
             return;
         }
         if is_early {
-            self.skipped = Some(t);
+            self.last_skipped_nanos = Some(t);
         }
         if (is_early && !self.outline.has(kind, u64::MAX)) || is_summary_only(kind) {
             return;
@@ -57,15 +57,14 @@ impl TraceFile {
         }
     }
 
-    /// Returns the contents of the file.
     pub(super) fn finish(&mut self) -> io::Result<String> {
         let tail = self.tail.finish()?;
         let dropped = tail.lacks_beginning.then(|| time_of(&tail.lines).unwrap_or_default());
-        let mut text = match dropped.or(self.skipped) {
+        let mut text = match dropped.or(self.last_skipped_nanos) {
             Some(t) => self.prepend_outline(&tail.lines, t + 1)?,
             None => tail.lines,
         };
-        text.extend(tail.ends_at.map(|t| omission_marker(t, "")));
+        text.extend(tail.truncated_at.map(|t| omission_marker(t, "")));
         Ok(text)
     }
 
@@ -99,7 +98,6 @@ fn is_summary_only(kind: &str) -> bool {
         )
 }
 
-/// Returns the line that marks removed events.
 fn omission_marker(t: u64, fields: &str) -> String {
     format!(r#"{{"t":{t},"thread":0,"server":null,"kind":"cut"{fields}}}"#) + "\n"
 }
@@ -124,7 +122,7 @@ fn json_line(moment: &Moment<'_>) -> String {
     .line()
 }
 
-fn json(value: Value) -> serde_json::Value {
+fn to_json(value: Value) -> serde_json::Value {
     match value {
         Value::Number(number) => number.into(),
         Value::None => serde_json::Value::Null,
@@ -140,7 +138,7 @@ impl Serialize for Fields<'_> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(None)?;
         for (name, value) in self.0.fields() {
-            map.serialize_entry(name, &json(value))?;
+            map.serialize_entry(name, &to_json(value))?;
         }
         if let Some(text) = self.1 {
             map.serialize_entry("text", text)?;

@@ -76,13 +76,18 @@ pub(super) mod summary {
     use std::sync::Arc;
     use story::{Steps, Told};
 
-    type Field = Option<Arc<Told>>;
+    type OptionalSummary = Option<Arc<Told>>;
 
-    pub(crate) fn serialize<S: Serializer>(summary: &Field, to: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(
+        summary: &OptionalSummary,
+        to: S,
+    ) -> Result<S::Ok, S::Error> {
         summary.as_ref().map(|summary| &summary.story).serialize(to)
     }
 
-    pub(crate) fn deserialize<'a, D: Deserializer<'a>>(from: D) -> Result<Field, D::Error> {
+    pub(crate) fn deserialize<'a, D: Deserializer<'a>>(
+        from: D,
+    ) -> Result<OptionalSummary, D::Error> {
         Ok(Option::deserialize(from)?.map(|it| Arc::new(Told::of_account(it, Steps::default()))))
     }
 }
