@@ -12,7 +12,7 @@ use crate::files::{self, cannot};
 
 /// Returns the names (of tests or students) whose data the old text has and the new text lacks, or
 /// `None` if the old text has a different format.
-pub(crate) type LossFn = fn(old: &str, new: &str) -> Option<Vec<String>>;
+pub(crate) type FindLostData = fn(old: &str, new: &str) -> Option<Vec<String>>;
 
 /// Writes the results of one command, which may save a file many times. Only the final contents
 /// show what is lost, so needless backups are removed on drop. After a crash, they all remain.
@@ -27,7 +27,7 @@ pub(crate) struct Writer {
 struct Backup {
     path: PathBuf,
     copy: PathBuf,
-    losses: LossFn,
+    find_lost: FindLostData,
 }
 
 impl Writer {
@@ -35,8 +35,13 @@ impl Writer {
         Writer { write_file, keeps_backups, last_written: BTreeMap::new(), backups: Vec::new() }
     }
 
-    pub(crate) fn write(&mut self, path: &Path, contents: Vec<u8>, losses: LossFn) -> Result<()> {
-        self.back_up(path, &contents, losses)?;
+    pub(crate) fn write(
+        &mut self,
+        path: &Path,
+        contents: Vec<u8>,
+        find_lost: FindLostData,
+    ) -> Result<()> {
+        self.back_up(path, &contents, find_lost)?;
         (self.write_file)(path, &contents)?;
         self.last_written.insert(path.to_owned(), contents);
         Ok(())
@@ -53,7 +58,7 @@ impl Writer {
     }
 
     /// Copies a file to `FILE.~N~`, as `cp --backup=numbered` does.
-    fn back_up(&mut self, path: &Path, new: &[u8], losses: LossFn) -> Result<()> {
+    fn back_up(&mut self, path: &Path, new: &[u8], find_lost: FindLostData) -> Result<()> {
         if !self.keeps_backups || !files::is_regular_file(path) {
             return Ok(());
         }
@@ -68,7 +73,7 @@ impl Writer {
         });
         let copy = names.find(|name| name.symlink_metadata().is_err()).expect("a name is free");
         fs::copy(path, &copy).with_context(|| cannot("write", &copy))?;
-        self.backups.push(Backup { path: path.to_owned(), copy, losses });
+        self.backups.push(Backup { path: path.to_owned(), copy, find_lost });
         Ok(())
     }
 }
@@ -77,7 +82,7 @@ impl Drop for Backup {
     fn drop(&mut self) {
         let new = reading::read_to_string(&self.path).unwrap_or_default();
         let old = reading::read_to_string(&self.copy).ok();
-        let lost = match old.and_then(|old| (self.losses)(&old, &new)) {
+        let lost = match old.and_then(|old| (self.find_lost)(&old, &new)) {
             Some(owners) if owners.is_empty() => {
                 let _ = fs::remove_file(&self.copy);
                 return;

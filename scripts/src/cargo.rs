@@ -23,7 +23,7 @@ pub(crate) struct BuildDirs {
 
 /// Returns the command that starts a subcommand of Cargo, as the user's shell would.
 pub(crate) fn command(subcommand: &str) -> Command {
-    // If Cargo started this program, the variable CARGO has the path of that Cargo.
+    // If Cargo started this program, `CARGO` holds its path.
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| OsString::from("cargo"));
     let mut command = Command::new(cargo);
     remove_package_vars(command.arg(subcommand));
@@ -110,7 +110,7 @@ mod tests {
 
     /// `cargo test` sets the same variables as `cargo run`.
     #[test]
-    fn cargo_does_not_inherit_the_description_of_this_program() {
+    fn cargo_does_not_inherit_package_variables() {
         let command = command("test");
         for name in ["CARGO_MANIFEST_DIR", "CARGO_PKG_NAME", "CARGO_PKG_VERSION"] {
             assert!(command.get_envs().any(|variable| variable == (name.as_ref(), None)), "{name}");

@@ -18,7 +18,7 @@ pub(crate) use header::{Bug, Expectation, Filter, Kind, Label, Split};
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
 
-/// All files and folders of a workspace that describe the bugs.
+/// The files and folders that would give the seeded bugs away.
 pub(crate) const SPOILERS: [&str; 2] = [FOLDER, "docs/bugs.md"];
 
 const MAX_SUGGESTIONS: usize = 3;
@@ -120,12 +120,10 @@ pub(crate) fn read(root: &Path) -> Result<Vec<Patch>> {
     Ok(patches)
 }
 
-/// Returns the bugs among some patches.
 pub(crate) fn bugs(patches: &[Patch]) -> Vec<Bug> {
     patches.iter().filter_map(Patch::bug).cloned().collect()
 }
 
-/// Returns what a folder contains, sorted by name.
 pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let entries = entries.with_context(|| cannot("read", folder))?;
@@ -214,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_in_another_header_is_named() {
+    fn invalid_expect_headers_give_specific_errors() {
         let diff = DIFF.replace("/raft/", "/course/plain/raft/");
         let split = format!("{diff}+  split!(state, breaks \"a\");\n");
         let unlabelled = split.replace("breaks", "brakes");

@@ -10,9 +10,8 @@ use anyhow::{Context, Error, Result};
 use crate::runner::workspace::Workspace;
 use handout::git;
 
-/// The subfolders that Cargo needs to reuse a finished build. They are in the folder of a
-/// build profile, such as `target/debug`. Programs and the state of incremental builds
-/// are not copied, because they are large.
+/// The subfolders of a profile's folder, such as `target/debug`, that Cargo needs to reuse a build.
+/// Executables and incremental state are not copied, because they are large.
 const ARTIFACT_FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
 
 /// The extensions of libraries in `deps`, and of Cargo's dependency files (`d`).
@@ -30,7 +29,6 @@ pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result
         .with_context(|| cannot_copy(&from, &to))
 }
 
-/// Returns the top folder of a workspace, and the folder of its debug builds.
 fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
     let metadata = workspace.metadata()?;
     let target = workspace.target.as_ref().unwrap_or(&metadata.target_directory);
@@ -54,7 +52,7 @@ fn relocate_build_outputs(builds: &Path, original: &Path, copy: &Path) -> io::Re
     Ok(())
 }
 
-/// Copies the files of a working tree as they are now.
+/// Copies the files of a working tree, including uncommitted changes.
 pub(crate) fn copy_files(root: &Path, to: &Path) -> Result<()> {
     git::files(root)
         .map_err(Error::msg)?
@@ -75,9 +73,8 @@ fn cannot_copy(from: &Path, to: &Path) -> String {
     format!("cannot copy {from} to {to}")
 }
 
-/// Copies a file or a link. Does nothing if the file does not exist, because Git also
-/// lists files that were just deleted. The copy keeps the modification time of the file.
-/// With a newer time, Cargo would build the file again.
+/// Copies a file or symlink with its modification time, so that Cargo does not rebuild it. Ignores
+/// a missing file, because Git also lists files that were just deleted.
 fn copy(from: &Path, to: &Path) -> io::Result<()> {
     let copied = fs::symlink_metadata(from).and_then(|data| {
         if data.is_symlink() {

@@ -40,7 +40,7 @@
 //!   the output of other programs reaches a file unchanged.
 //! * Any number of servers works. If a server has no column, dslogs adds one by the
 //!   rules in `layout.rs`.
-//! * A file or a program gets all debug lines. A terminal does not get the lines of timers,
+//! * A file or a pipe gets all debug lines. A terminal does not get the lines of timers,
 //!   heartbeats and details; the last lines say how many these are, and how to see them.
 //! * Lines appear as soon as they are in the input. Memory does not grow with the
 //!   length of the log, only with the length of its longest line.
@@ -135,7 +135,6 @@ fn run(args: &Args) -> Result<(), Error> {
     }
 }
 
-/// Returns the style for the standard output.
 fn style(args: &Args) -> Style {
     let is_terminal = io::stdout().is_terminal();
     Style {
@@ -156,7 +155,6 @@ fn export(args: &Args, format: export::Format, bundle: Option<&Bundle>) -> Resul
     out.flush().map_err(Error::Output)
 }
 
-/// Creates a printer for the standard output.
 fn printer(columns: Option<Columns>, style: Style) -> Printer<impl Write> {
     Printer::new(BufWriter::with_capacity(1 << 16, io::stdout().lock()), columns, style)
 }

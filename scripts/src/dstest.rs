@@ -160,7 +160,7 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
 
 /// Removes the tests that `cargo test` would skip too, and prints their names.
 fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<Vec<Test>> {
-    // Only a name that asks for the tests of other years selects them.
+    // Tests of other years are selected only by an explicit name, so run them even if ignored.
     let is_asked_for = |test: &Test| years.has_lab(&test.package) && is_of_other_years(test.name());
     let runs = |test: &Test| options.should_run(test) || is_asked_for(test);
     let (kept, left_out): (Vec<_>, Vec<_>) = tests.into_iter().partition(runs);
@@ -264,7 +264,6 @@ struct Outputs {
 }
 
 impl Outputs {
-    /// Checks before the batch that the files can be written.
     fn check(&self) -> Result<()> {
         files::check_writable(self.json.as_deref())?;
         files::check_writable(self.junit.as_deref())

@@ -191,7 +191,7 @@ fn explanation(
         "original": figures(original, &replays[0]),
         "shortest": figures(shortest, &replays[1]),
         "tries": count,
-        "deciding_s": [recorded.interval.avoidable.as_secs_f64(), recorded.interval.inevitable.as_secs_f64()],
+        "deciding_s": [recorded.interval.avoidable_at.as_secs_f64(), recorded.interval.inevitable_at.as_secs_f64()],
         "bundle": recorded.bundle.to_string_lossy(),
     });
     let [original_replay, shortest_replay] = replays;

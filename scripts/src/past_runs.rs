@@ -24,9 +24,8 @@ pub(crate) struct TestHistory {
     pub(crate) name: String,
     pub(crate) runs: u64,
     pub(crate) failed: u64,
-    /// The number of inconclusive checks.
     pub(crate) unknown: u64,
-    /// The mean lab time of a run.
+    /// The mean duration of a run in virtual seconds.
     pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
     pub(crate) rpcs: f64,
@@ -43,7 +42,7 @@ pub(crate) struct TestHistory {
 pub(crate) struct OpenFailure {
     /// The rarest one.
     pub(crate) failure: Failure,
-    /// The number of passing seeds that rules it out, unless the test shares them with others.
+    /// The number of passing seeds that confirms a fix, unless several tests share that number.
     pub(crate) seeds: u64,
     /// Each version of the code that failed. Empty if a failure was intermittent or in real time.
     always_failed_with: Vec<Code>,
@@ -77,8 +76,8 @@ pub(crate) fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
     batches
 }
 
-/// Returns whether a path that is stored in `target` means the workspace at `root`. Workspaces can
-/// share a target folder, and a renamed one takes its target folder along.
+/// Returns whether a path stored in `target` refers to the workspace at `root`. Workspaces can
+/// share a target folder, and renaming a workspace moves its target folder too.
 pub(crate) fn is_workspace(stored: &Path, root: &Path, target: &Path) -> bool {
     let real = |folder: &Path| folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     real(stored) == real(root) || !stored.exists() && real(target).starts_with(real(root))
@@ -125,7 +124,7 @@ impl TestHistory {
         let mut failed_seeds = Vec::new();
         for batch in own {
             let seed = batch.failures.first().map(|failure| &failure.seed);
-            // A student repeats a failed run many times, but it is still one run.
+            // Replays of the same failed seed count as one run.
             if batch.runs > 1 || seed.is_none_or(|seed| !failed_seeds.contains(&seed)) {
                 history.add(batch);
             }
@@ -238,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_that_failed_sometimes_or_alone_shares_no_seeds() {
+    fn intermittent_or_lone_failures_need_the_full_seed_count() {
         let other = history(&[(2, 1, true), (4, 1, true)], 9).open_failure.unwrap();
         for (batches, seeds) in [
             (&[(1, 1, false), (2, 1, true), (9, 1, false)][..], 51),
@@ -267,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn the_lines_of_the_tester_are_read() {
+    fn results_stored_by_cargo_test_are_read() {
         let sample = fs::read_to_string(handout::kit().unwrap().join("kit/record/src/batch.jsonl"));
         let (sample, build) = (sample.unwrap(), tempfile::tempdir().unwrap());
         fs::create_dir(build.path().join("lab-runs")).unwrap();

@@ -25,9 +25,7 @@ pub(crate) use windows::*;
 pub(crate) struct ResourceUsage {
     /// The number of processes.
     pub(crate) processes: usize,
-    /// Memory in bytes.
     pub(crate) memory: u64,
-    /// The CPU time so far.
     pub(crate) cpu: Duration,
 }
 

@@ -1,8 +1,8 @@
 //! Finds the root of the workspace that a tool works on.
 //!
-//! A launcher such as `scripts/dstest` works on the workspace that contains it. A program
-//! without a launcher, for example from `cargo install`, works on the workspace around the
-//! current folder. The folder in which the program was compiled has other code.
+//! A launcher such as `scripts/dstest` uses the workspace that contains it. Without a launcher, for
+//! example after `cargo install`, a tool uses the workspace that contains the current folder. It
+//! must not use the folder in which it was compiled, which holds different code.
 
 use std::path::{Path, PathBuf};
 
@@ -26,8 +26,8 @@ pub(crate) struct Root {
     pub(crate) is_here: bool,
 }
 
-/// Returns the workspace and prints its name. Prints nothing if the user has started a
-/// launcher or an alias of Cargo inside its own workspace.
+/// Returns the workspace and prints its path, unless the user ran a launcher or a Cargo alias from
+/// inside that workspace.
 pub(crate) fn find() -> Result<Root> {
     let here = enclosing_root();
     let Some(folder) = launcher_root() else {

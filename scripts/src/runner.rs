@@ -1,6 +1,6 @@
-//! Builds and runs tests, for all commands.
+//! Builds and runs the labs' tests on behalf of `dstest`, `lab` and `bughunt`.
 //!
-//! [`Runner`] runs one process: some seeds of one test, from its environment to its results.
+//! [`Runner`] runs some seeds of one test in a child process, and collects their results.
 //!
 //! | file | contents |
 //! |---|---|
@@ -128,15 +128,14 @@ pub(crate) struct Run {
 pub(crate) struct Metrics {
     /// The clock of the run, if the tester has reported it.
     pub(crate) clock: Option<Clock>,
-    /// Lab time in seconds.
+    /// The run's duration on its own clock, virtual or real.
     pub(crate) lab_seconds: f64,
     /// The number of servers.
     pub(crate) peers: usize,
     /// Requests sent.
     pub(crate) rpcs: u64,
-    /// Faults of servers.
+    /// The number of injected server faults.
     pub(crate) faults: u64,
-    /// The number of inconclusive checks.
     pub(crate) unknown: u64,
     /// The hash of the trace.
     pub(crate) hash: String,
@@ -171,7 +170,6 @@ pub(crate) struct Outcome {
 }
 
 impl Outcome {
-    /// Removes the output of the process.
     pub(crate) fn discard(&self) {
         // An error is harmless, because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&self.output);
@@ -179,7 +177,7 @@ impl Outcome {
 }
 
 impl Run {
-    /// Returns whether the tester has reported that the run has used the real clock.
+    /// Returns whether the tester reported that the run used the real clock.
     pub(crate) fn was_real(&self) -> bool {
         self.measured.as_ref().is_some_and(|measured| measured.clock == Some(Clock::Real))
     }

@@ -29,7 +29,6 @@ use crate::stdout;
 use handout::course::{Lab, split};
 use handout::edition::OTHER;
 
-/// The lab's package.
 const LAB: &str = "mapreduce";
 
 /// The time limit for all tests together, as in the course.

@@ -106,8 +106,8 @@ fn option_errors(command: &str) -> Option<String> {
     Some(String::from_utf8(output.stderr).unwrap())
 }
 
-/// Without Cargo and git, a program that has accepted its arguments soon ends, because one of
-/// these programs or a file in `TMP` is missing.
+/// Cargo and git are not on the path, so a tool that accepts its arguments soon fails with "No such
+/// file": for one of them, or for a file in `TMP`.
 #[test]
 fn the_command_lines_of_the_releases_are_accepted() {
     let scripts = Path::new(env!("CARGO_MANIFEST_DIR"));

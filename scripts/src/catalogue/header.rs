@@ -22,7 +22,7 @@ pub(crate) enum Expectation {
         /// The report of the failure has one of these texts.
         reports: Vec<String>,
     },
-    /// The patch has several splits, and the tests treat each as its label says.
+    /// The patch has several switches, each labelled with its expected outcome.
     AsLabelled { tests: Vec<Filter>, splits: Vec<Split>, cases: Option<Cases> },
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Filter {
     pub(crate) text: String,
 }
 
-/// A change that is enabled at run time, such as splitting a critical section in two.
+/// A code change that is enabled at run time. Most split a critical section in two.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Split {
     pub(crate) name: String,
@@ -44,14 +44,14 @@ pub(crate) struct Split {
     pub(crate) test: Option<String>,
 }
 
-/// The declared effect of a split.
+/// The declared effect of a switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Label {
     /// A server releases and reacquires its lock where that is safe, so no test may fail.
     Harmless,
-    /// A server does so where it breaks a guarantee. Also used for a bug aimed at one test.
+    /// The same where it breaks a guarantee. Also used for a bug aimed at one test.
     Breaks,
-    /// The split breaks the handbook rule that it is named after, such as `paxos:3`.
+    /// It breaks the handbook rule that it is named after, such as `paxos:3`.
     BreaksRule,
 }
 
@@ -78,7 +78,7 @@ pub(crate) enum Kind {
     Safety,
     /// Something that must happen never happens.
     Liveness,
-    /// Everything happens, but slower.
+    /// The behaviour is correct, but slower.
     Cost,
 }
 
@@ -149,7 +149,6 @@ impl<'a> HeaderParser<'a> {
         value.with_context(|| format!("the header lacks the line `{name}: ...`"))
     }
 
-    /// Reads the lines of a bug.
     fn parse_bug(&mut self, name: &str, text: &str) -> Result<Bug> {
         self.required("Title")?;
         let breaks = self.required("Breaks")?.to_owned();
@@ -203,8 +202,8 @@ impl<'a> HeaderParser<'a> {
     }
 }
 
-/// Returns the splits of a diff, which are lines such as `split!(state, breaks "vote-log");` and
-/// calls such as `breaks("paxos:3")`.
+/// Finds the switches in a diff: lines such as `split!(state, breaks "vote-log");` and calls such
+/// as `breaks("paxos:3")`.
 fn parse_splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
     let missed: Vec<&str> = missed.split_whitespace().collect();
     let mut splits: Vec<Split> = Vec::new();
@@ -231,8 +230,8 @@ fn parse_splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
     }
 }
 
-/// Reads `BUG in TEST...`. The bug becomes one split for each test, even if only `has_bug`
-/// selects it.
+/// Parses `BUG in TEST...` into one switch per test. This also declares a bug that the diff enables
+/// only through `has_bug`.
 fn assign_test(splits: &mut Vec<Split>, line: &str) -> Result<()> {
     let (name, tests) = line.split_once(" in ").context("the form is `BUG in TEST`")?;
     let name = name.trim().to_owned();

@@ -157,8 +157,7 @@ fn after_help() -> String {
     )
 }
 
-/// The width of the widest page, in cells. Without this limit a typing error in
-/// `COLUMNS` could fill a disk with separators.
+/// In cells. Without this limit, a typo in `COLUMNS` could fill a disk with separators.
 const MAX_PAGE_WIDTH: usize = 10_000;
 
 /// Returns the width of the page in cells: the width of the terminal. If the output is

@@ -98,7 +98,6 @@ impl Bundle {
         Ok(Bundle { folder, metadata: Facts::parse(&text)?, siblings })
     }
 
-    /// Returns the path of the file with the debug lines.
     pub(crate) fn log(&self) -> PathBuf {
         self.folder.join(LOG)
     }
@@ -122,7 +121,6 @@ impl Bundle {
         seed.as_ref().map_or(test.clone(), |seed| format!("{test} {seed}"))
     }
 
-    /// Returns the message of the failure.
     pub(crate) fn message(&self) -> &str {
         self.metadata.message.as_deref().unwrap_or_default()
     }
@@ -132,8 +130,8 @@ impl Bundle {
         self.metadata.verdict.as_deref() == Some("passed")
     }
 
-    /// Returns when the run began, in nanoseconds since 1970, if it ended when the bundle was
-    /// written. It took at least `length` nanoseconds.
+    /// Estimates the run's start in Unix nanoseconds, assuming that it ended when the bundle was
+    /// written and took at least `length` nanoseconds.
     pub(crate) fn start_nanos(&self, length: u64) -> u64 {
         let ended = modified_time(&self.folder).unwrap_or_else(SystemTime::now);
         let ended = ended.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
@@ -141,7 +139,6 @@ impl Bundle {
         (ended.as_nanos() as u64).saturating_sub(whole.max(length))
     }
 
-    /// Returns the number of servers in the run.
     pub(crate) fn servers(&self) -> usize {
         self.metadata.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
     }
@@ -210,14 +207,14 @@ impl Bundle {
 /// Truncates the middle of a long line. The values of a key/value lab can have thousands of
 /// characters, and `failure.txt` has them in full.
 fn truncate_middle(line: &str) -> String {
-    const CHARS_PER_END: usize = 100;
+    const HEAD_TAIL_CHARS: usize = 100;
     let length = line.chars().count();
-    if length <= 3 * CHARS_PER_END {
+    if length <= 3 * HEAD_TAIL_CHARS {
         return line.to_owned();
     }
-    let start = printing::prefix(line, CHARS_PER_END);
-    let end: String = line.chars().skip(length - CHARS_PER_END).collect();
-    format!("{start} ... {} characters ... {end}", length - 2 * CHARS_PER_END)
+    let start = printing::prefix(line, HEAD_TAIL_CHARS);
+    let end: String = line.chars().skip(length - HEAD_TAIL_CHARS).collect();
+    format!("{start} ... {} characters ... {end}", length - 2 * HEAD_TAIL_CHARS)
 }
 
 fn invalid_data(text: &str) -> io::Error {

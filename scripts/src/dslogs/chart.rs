@@ -1,4 +1,4 @@
-//! `--command N`: prints the history of one entry as a chart, with findings below.
+//! Prints the history of one replicated log entry as a chart with findings (`--command N`).
 //!
 //! ```text
 //! entry #7 on 3 servers; time in s, gap in ms

@@ -1,4 +1,4 @@
-//! Collects what happened to an entry, from a log and from the trace of a bundle.
+//! Collects the events of one replicated log entry from a debug log and a bundle's trace.
 //!
 //! The trace has exact times, but only the steps that the code of the servers records. A
 //! student's Raft may record none of them and describe its steps only in the log. So a
@@ -38,8 +38,8 @@ impl EventCollector {
         Ok(())
     }
 
-    /// Reads from debug lines what the trace does not have. Adds the servers in the lines
-    /// to the groups. Returns the lines in which test processes print their seeds.
+    /// Reads the events that the trace lacks from the debug log, and adds its servers to the
+    /// groups. Returns the log's seed lines.
     pub(crate) fn read_log(&mut self, mut log: Input, groups: &mut Groups) -> io::Result<Vec<u8>> {
         let (mut text, mut seeds) = (Vec::new(), Vec::new());
         while log.read_line(&mut text)? {
@@ -69,7 +69,7 @@ impl EventCollector {
         self.events.extend(event.map(|event| (line.time.as_micros(), event)));
     }
 
-    /// Adds the events to the groups, in the order of time.
+    /// Adds the events to the groups in chronological order.
     pub(crate) fn add_to(mut self, groups: &mut Groups) {
         self.events.sort_by_key(|(time, _)| *time);
         for (time, event) in self.events {

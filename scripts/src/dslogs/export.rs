@@ -29,8 +29,8 @@ pub(crate) enum Format {
     Timeline,
 }
 
-/// Writes the events of a bundle that `wanted` accepts. It gets the time of an event in
-/// nanoseconds. The page always has the whole run.
+/// Exports the events whose time in nanoseconds `wanted` accepts. The HTML timeline always covers
+/// the whole run.
 pub(super) fn export(
     format: Format,
     bundle: &Bundle,

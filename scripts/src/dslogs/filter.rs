@@ -39,21 +39,21 @@ impl Filter {
 pub(crate) struct FilterMonitor<'a> {
     filter: &'a Filter,
     /// The filter's custom topics that no line has had yet. They may be typos.
-    unseen: Vec<Topic>,
+    unseen_topics: Vec<Topic>,
     has_debug_lines: bool,
     shows_debug_lines: bool,
 }
 
 impl<'a> FilterMonitor<'a> {
     pub(crate) fn new(filter: &'a Filter) -> Self {
-        let mut unseen = [&filter.just[..], &filter.ignore].concat();
-        unseen.retain(|topic| !topic.is_standard());
-        FilterMonitor { filter, unseen, has_debug_lines: false, shows_debug_lines: false }
+        let mut unseen_topics = [&filter.just[..], &filter.ignore].concat();
+        unseen_topics.retain(|topic| !topic.is_standard());
+        FilterMonitor { filter, unseen_topics, has_debug_lines: false, shows_debug_lines: false }
     }
 
     pub(crate) fn observe(&mut self, line: &Line<'_>) {
         let Line::Debug(line) = line else { return };
-        self.unseen.retain(|topic| *topic != line.topic);
+        self.unseen_topics.retain(|topic| *topic != line.topic);
         self.has_debug_lines = true;
         self.shows_debug_lines |= self.filter.accepts(line.topic, line.time);
     }
@@ -65,10 +65,13 @@ impl<'a> FilterMonitor<'a> {
                         and `-- --nocapture`, and write `2>&1` before a pipe";
             return if is_bundle { Vec::new() } else { vec![what.to_owned()] };
         }
-        if !self.shows_debug_lines && self.unseen.is_empty() {
+        if !self.shows_debug_lines && self.unseen_topics.is_empty() {
             return vec!["the filter hides all debug lines".to_owned()];
         }
-        self.unseen.iter().map(|topic| format!("no line has the topic {}", topic.name())).collect()
+        self.unseen_topics
+            .iter()
+            .map(|topic| format!("no line has the topic {}", topic.name()))
+            .collect()
     }
 }
 

@@ -1,5 +1,5 @@
-//! Reports what is hard to see in a timeline: which servers lack the entry, whether
-//! several entries had this index, and how long the commit took.
+//! Analyses the history of one replicated log entry: which servers lack it, whether several entries
+//! had its index, and how long the commit took.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ use super::timeline::Timeline;
 pub(crate) fn findings(timeline: &Timeline) -> Vec<String> {
     let mut sentences = Vec::new();
     if timeline.steps().next().is_none() {
-        // The log mentions the entry, but it does not describe the steps of a Raft.
+        // The log mentions the entry, but has no recognizable Raft steps.
         return sentences;
     }
     sentences.extend(report_divergence(timeline));

@@ -63,7 +63,6 @@ impl Groups {
         }
     }
 
-    /// Adds a step, see [`Timeline::add`].
     pub(crate) fn add(&mut self, time: u64, step: Step) {
         if step.server.max(step.to.unwrap_or(0)) < MAX_SERVERS {
             self.timeline(step.server).add(time, step);

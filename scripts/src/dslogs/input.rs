@@ -11,8 +11,7 @@ use reading::Text;
 /// The interval at which dslogs checks a followed file for more lines.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// The length of the longest line that is read as a whole, in bytes. The lines of a log
-/// are shorter. Without this limit, a file that is not a log could fill the memory.
+/// Longer lines are split, so that a file that is not a log cannot exhaust memory.
 const MAX_LINE_BYTES: u64 = 1 << 20;
 
 /// Adds the file's name to a read error.

@@ -1,4 +1,4 @@
-//! Chooses the position of a message on the page.
+//! Lays out log messages in columns, one per server.
 //!
 //! On a page of `N` columns, the width of a column is the width of the page divided by
 //! `N`, minus one cell between this column and the next. Three rules hold for any number
@@ -19,7 +19,6 @@ pub(crate) const MAX_COLUMNS: usize = 100;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Columns {
     pub(crate) count: usize,
-    /// The number of the server in the first column.
     pub(crate) first: usize,
     /// The number of cells in front of the columns, for times.
     pub(crate) margin: usize,
@@ -74,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_have_a_least_width_and_a_limit() {
+    fn columns_have_a_min_width_and_a_max_count() {
         assert_eq!(columns(50).position(49, 80), Position { indent: 49 * 7, width: 6 });
         assert_eq!(columns(1).position(usize::MAX, 80), columns(1).position(99, 80));
         assert_eq!(columns(2).position(1, 0), Position { indent: 7, width: 6 });

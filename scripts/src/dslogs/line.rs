@@ -45,8 +45,8 @@ pub(crate) fn strip_line_end(text: &[u8]) -> &[u8] {
 }
 
 impl DebugLine<'_> {
-    /// Finds a debug line after an unknown prefix, such as that of `journalctl` or `grep -n`. It
-    /// needs a topic of the labs and a server, so that no filter hides other text by mistake.
+    /// Finds a debug line after an unknown prefix, such as that of `journalctl` or `grep -n`.
+    /// Requires a standard topic and a server, so that no filter hides other text by mistake.
     fn after_any_prefix(content: &[u8]) -> Option<DebugLine<'_>> {
         let starts = (1..content.len()).filter(|&at| b" \t:]".contains(&content[at - 1]));
         let mut lines = starts.filter_map(|at| DebugLine::parse(&content[at..]));
@@ -74,7 +74,6 @@ impl DebugLine<'_> {
     }
 }
 
-/// Returns the number of digits that the text begins with.
 fn leading_digits(text: &[u8]) -> usize {
     text.iter().take_while(|byte| byte.is_ascii_digit()).count()
 }
@@ -153,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn all_other_lines_are_foreign() {
+    fn other_output_is_not_a_debug_line() {
         for text in [
             "",
             "\n",

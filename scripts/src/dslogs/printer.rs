@@ -54,10 +54,10 @@ pub(crate) struct Printer<W> {
     style: Style,
     /// Whether the previous line belongs to a block of lines that are not debug lines.
     /// The next line of the block then needs no separator.
-    in_foreign_block: bool,
+    in_non_debug_block: bool,
     /// Whether a panic was printed. After a panic no separators are printed, because they
     /// would interrupt the backtrace.
-    panicked: bool,
+    saw_panic: bool,
     /// The current message, after escaping. All messages use this one buffer.
     text: String,
     /// The time and the topic of the current message.
@@ -65,9 +65,8 @@ pub(crate) struct Printer<W> {
     codes: ColourCodes,
 }
 
-/// For each colour, the escape sequence that turns it on. The list is empty if the
-/// page has no colours. The sequences are made once, because a long log uses them a
-/// million times.
+/// The escape sequence of each colour, or nothing if colours are off. They are precomputed, because
+/// a long log uses them a million times.
 #[derive(Debug)]
 struct ColourCodes(Vec<String>);
 
@@ -91,10 +90,10 @@ const SPACES: &str = "                                                          
 impl<W: Write> Printer<W> {
     /// Creates a printer, with or without columns.
     pub(crate) fn new(out: W, columns: Option<Columns>, style: Style) -> Self {
-        let (in_foreign_block, panicked) = (false, false);
+        let (in_non_debug_block, saw_panic) = (false, false);
         let codes = ColourCodes::new(style.colour);
         let (text, label) = (String::new(), String::new());
-        Printer { out, columns, style, in_foreign_block, panicked, text, label, codes }
+        Printer { out, columns, style, in_non_debug_block, saw_panic, text, label, codes }
     }
 
     pub(crate) fn flush(&mut self) -> io::Result<()> {
@@ -104,7 +103,7 @@ impl<W: Write> Printer<W> {
     pub(crate) fn print(&mut self, line: &Line<'_>) -> io::Result<()> {
         match line {
             Line::Debug(line) => {
-                self.in_foreign_block = false;
+                self.in_non_debug_block = false;
                 self.print_debug_line(line)
             }
             Line::Seed(text) => self.print_unchanged(text),
@@ -117,11 +116,11 @@ impl<W: Write> Printer<W> {
 
     /// Prints the separator above a block of lines that are not debug lines.
     fn begin_foreign(&mut self, text: &[u8]) -> io::Result<()> {
-        let begins = !std::mem::replace(&mut self.in_foreign_block, true);
-        if begins && !self.panicked {
+        let begins = !std::mem::replace(&mut self.in_non_debug_block, true);
+        if begins && !self.saw_panic {
             writeln!(self.out, "{:#<width$}", "", width = self.style.width)?;
         }
-        self.panicked |= text.starts_with(b"panic");
+        self.saw_panic |= text.starts_with(b"panic");
         Ok(())
     }
 
@@ -149,7 +148,7 @@ impl<W: Write> Printer<W> {
         if let (Some(columns), Some(_)) = (&mut self.columns, peer)
             && !line.topic.is_standard()
         {
-            // The columns move to the right once, so that they stay straight behind a long topic.
+            // Widen the margin permanently, so that the columns stay aligned after a long topic.
             columns.margin = columns.margin.max(label.len());
         }
         let printed = match peer {
@@ -219,7 +218,7 @@ impl<W: Write> Printer<W> {
         write_line(&mut self.out, None, &self.text)
     }
 
-    /// Prints the failure of the test as a line of the test.
+    /// Prints the test's failure as a line with the topic `TEST`.
     pub(crate) fn print_failure(&mut self, (time, text): (Timestamp, String)) -> io::Result<()> {
         let message = text.as_bytes();
         self.print_debug_line(&DebugLine { time, topic: Topic::test(), peer: None, message })
@@ -315,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_block_of_foreign_lines_has_one_separator() {
+    fn a_block_of_non_debug_lines_has_one_separator() {
         let log = "seed 0x1 (virtual clock)\none\ntwo\n000001 VOTE S0 v\nthree";
         let separator = "#".repeat(29);
         let expected = format!(

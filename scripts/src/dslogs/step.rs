@@ -83,9 +83,7 @@ pub(crate) struct Step {
     /// The server that takes the step.
     pub(crate) server: usize,
     pub(crate) kind: StepKind,
-    /// The first entry that the step is about.
     pub(crate) first: u64,
-    /// The last entry that the step is about.
     pub(crate) last: u64,
     pub(crate) term: Option<u64>,
     /// The peer that gets the entries.

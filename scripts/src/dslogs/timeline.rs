@@ -8,7 +8,7 @@ use super::line;
 use super::step::{Step, StepKind};
 use super::topic::Topic;
 
-/// The events of an entry, in the order of time.
+/// The events of an entry, in chronological order.
 #[derive(Debug)]
 pub(crate) struct Timeline {
     /// The index of the entry.
@@ -30,7 +30,6 @@ pub(crate) struct Row {
     pub(crate) from: u64,
     /// The time of the row's last event.
     pub(crate) until: u64,
-    /// The number of events in the row.
     pub(crate) count: u64,
     pub(crate) content: Content,
 }
@@ -134,7 +133,8 @@ impl Timeline {
         })
     }
 
-    /// Returns the rows, from the first to the last that is about the entry.
+    /// Returns the rows, without the test's actions before the entry's first event or after its
+    /// last.
     pub(crate) fn rows(&self) -> Vec<Row> {
         let events = &self.events;
         let is_about = |(_, event): &(u64, Event)| !matches!(event, Event::TestAction(_));

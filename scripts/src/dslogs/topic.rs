@@ -1,4 +1,4 @@
-//! The topics of debug lines. The labs use the course's sixteen, and a log may have any others.
+//! Defines the topics of debug lines, such as `VOTE`, and their colours. Custom topics are allowed.
 
 use anstyle::RgbColor;
 

@@ -1,5 +1,4 @@
-//! Finds the steps of entries in a bundle's trace, and what the test did to servers.
-//! `docs/bundle.md` lists all kinds of events.
+//! Extracts replication steps and injected faults from a bundle's trace (see `docs/bundle.md`).
 
 use std::io::{self, BufRead};
 

@@ -28,7 +28,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 pub(crate) struct Batch<'a> {
     pub(crate) options: &'a Options,
     pub(crate) tests: &'a [Test],
-    /// Their names for the user.
+    /// The display name of each test.
     labels: Vec<String>,
     pub(crate) runner: &'a Runner,
     /// The command that repeats a run by hand.
@@ -306,10 +306,9 @@ impl<'a> Batch<'a> {
         self.folder.subfolder(may_collide.then(|| label.replace("::", "-").replace(':', "-")))
     }
 
-    /// Runs the failed seed again and keeps the log and the bundle of the second run. Do
-    /// not call this in real time, because a run in real time cannot be repeated. Do not
-    /// call it after Ctrl-C either, because the second run would take too long. Returns a
-    /// warning if the two runs differ.
+    /// Replays the failed seed, and saves the replay's log and bundle. Returns a warning if the two
+    /// runs differ. Do not call this for a real-time run, which is not reproducible, or after
+    /// Ctrl-C, when the replay would take too long.
     fn save_replay(
         &self,
         test: &Test,

@@ -111,7 +111,6 @@ pub(crate) struct Bars {
     total: ProgressBar,
     rows: Vec<ProgressBar>,
     colours: Colours,
-    /// Failed runs of each test.
     failed: Mutex<Vec<u64>>,
 }
 

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use crate::runner::Seeds;
 
-/// The time that a chunk should take.
 const CHUNK_SECONDS: f64 = 0.5;
 
 /// The runs of one process.
@@ -51,7 +50,7 @@ struct Queue {
     /// The number of runs in the chunks that workers are running now.
     running: u64,
     finished: u64,
-    /// The time that the ended runs took.
+    /// The total duration of the finished runs.
     seconds: f64,
     /// Whether a process may make many runs of this test.
     is_batchable: bool,

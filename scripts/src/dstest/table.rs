@@ -13,7 +13,7 @@ use crate::runner::statistics::Moments;
 /// The largest number of groups to print. The JSON file has all failures.
 const MAX_GROUPS: usize = 20;
 
-/// The text for an unknown figure.
+/// Shown in place of a missing value.
 const UNKNOWN: &str = "-";
 
 /// Columns that the course's script does not have.

@@ -110,7 +110,8 @@ impl<'a> RecordedRun<'a> {
             lines.push(format!(
                 "\nThe failure becomes inevitable (>) between {from:.4} and {to:.4} s."
             ));
-        } else if self.interval.inevitable <= RESOLUTION && self.interval.inevitable < self.run.time
+        } else if self.interval.inevitable_at <= RESOLUTION
+            && self.interval.inevitable_at < self.run.time
         {
             lines.push("\nThe failure is inevitable: other random choices do not avoid it.".into());
         }

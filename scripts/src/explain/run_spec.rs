@@ -23,9 +23,9 @@ pub(super) struct RunSpec<'a> {
     pub(super) test: &'a Test,
     pub(super) seed: u64,
     /// The times at which the run is reseeded, each with its new seed.
-    forks: Vec<(Duration, u64)>,
+    reseed_points: Vec<(Duration, u64)>,
     /// The indexes of the faults that a randomized fault test skips.
-    skipped: Vec<u64>,
+    skipped_faults: Vec<u64>,
     /// The faults from systematic fault injection, as edits.
     pub(super) injected_faults: Option<String>,
     /// Whether the network loses no messages.
@@ -33,7 +33,7 @@ pub(super) struct RunSpec<'a> {
     /// The time at which the clients stop, so that the history is checked early.
     end: Option<Duration>,
     /// The clients that make no calls.
-    muted: Vec<u64>,
+    idle_clients: Vec<u64>,
     /// Some of [`LIMIT_CHOICES`], with their values.
     limits: BTreeMap<&'static str, u64>,
 }
@@ -44,7 +44,6 @@ pub(super) fn random_below(n: u64) -> u64 {
     RandomState::new().build_hasher().finish() % n.max(1)
 }
 
-/// Returns a random earlier time.
 fn random_time_before(time: Duration) -> Duration {
     Duration::from_micros(random_below(time.as_micros() as u64))
 }
@@ -56,16 +55,16 @@ pub(super) fn random_seed() -> u64 {
 
 impl<'a> RunSpec<'a> {
     pub(super) fn new(test: &'a Test, seed: u64) -> Self {
-        let (forks, skipped, muted, limits) = Default::default();
+        let (reseed_points, skipped_faults, idle_clients, limits) = Default::default();
         RunSpec {
             test,
             seed,
-            forks,
-            skipped,
+            reseed_points,
+            skipped_faults,
             injected_faults: None,
             is_lossless: false,
             end: None,
-            muted,
+            idle_clients,
             limits,
         }
     }
@@ -78,8 +77,8 @@ impl<'a> RunSpec<'a> {
     /// Returns a spec whose run is identical until `at`, and is then reseeded.
     pub(super) fn forked_at(&self, at: Duration) -> Self {
         let mut spec = self.clone();
-        spec.forks.retain(|&(earlier, _)| earlier < at);
-        spec.forks.push((at, random_seed()));
+        spec.reseed_points.retain(|&(earlier, _)| earlier < at);
+        spec.reseed_points.push((at, random_seed()));
         spec
     }
 
@@ -101,7 +100,7 @@ impl<'a> RunSpec<'a> {
             _ => self.forked_at(random_time_before(length)),
         };
         spec.end = self.end.map(|_| self.end_or(length) * (1 << random_below(3)));
-        spec.muted.clear();
+        spec.idle_clients.clear();
         spec.sample_limits();
         spec
     }
@@ -122,15 +121,22 @@ impl<'a> RunSpec<'a> {
         let mut spec = self.clone();
         spec.end = self.end.map(|_| goal);
         match random_below(if self.end.is_some() { 9 } else { 6 }) {
-            0 | 1 => return RunSpec { muted: spec.muted, ..self.for_test(self.test, goal) },
-            2 if faults > 0 => spec.skipped.push(random_below(faults + self.skipped.len() as u64)),
+            0 | 1 => {
+                return RunSpec {
+                    idle_clients: spec.idle_clients,
+                    ..self.for_test(self.test, goal)
+                };
+            }
+            2 if faults > 0 => {
+                spec.skipped_faults.push(random_below(faults + self.skipped_faults.len() as u64))
+            }
             2..=5 => spec = spec.forked_at(random_time_before(goal)),
             6 => spec.end = Some(goal - random_time_before(random_time_before(goal))),
             _ => {
                 let clients = 1 + random_below(MAX_CLIENTS);
-                spec.muted.extend((0..clients).filter(|_| random_below(3) == 0));
-                spec.muted.sort_unstable();
-                spec.muted.dedup();
+                spec.idle_clients.extend((0..clients).filter(|_| random_below(3) == 0));
+                spec.idle_clients.sort_unstable();
+                spec.idle_clients.dedup();
             }
         }
         spec
@@ -149,19 +155,20 @@ impl<'a> RunSpec<'a> {
 
     /// Returns the value of `LAB_EDITS`, with further edits.
     pub(super) fn edits(&self, more: &[String]) -> String {
-        let forks = self.forks.iter().map(|(at, seed)| format!("fork:{}:{seed}", at.as_micros()));
-        let skipped = self.skipped.iter().map(|fault| format!("skip:{fault}"));
+        let reseed_points =
+            self.reseed_points.iter().map(|(at, seed)| format!("fork:{}:{seed}", at.as_micros()));
+        let skipped_faults = self.skipped_faults.iter().map(|fault| format!("skip:{fault}"));
         let end = self.end.map(|at| format!("end:{}", at.as_micros()));
-        let muted = self.muted.iter().map(|client| format!("mute:{client}"));
+        let idle_clients = self.idle_clients.iter().map(|client| format!("mute:{client}"));
         let limits = self.limits.iter().map(|(name, max)| format!("{name}:{max}"));
         let lossless = self.is_lossless.then(|| "lossless".to_owned());
-        let all = forks
+        let all = reseed_points
             .chain(self.injected_faults.clone())
-            .chain(skipped)
+            .chain(skipped_faults)
             .chain(limits)
             .chain(lossless)
             .chain(end)
-            .chain(muted)
+            .chain(idle_clients)
             .chain(more.iter().cloned());
         Vec::from_iter(all).join(",")
     }

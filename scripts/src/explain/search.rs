@@ -38,27 +38,27 @@ const UNPOISONED: &str = "no thread panics with this lock";
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Interval {
     /// Some run that is reseeded at this time avoids the failure.
-    pub(super) avoidable: Duration,
+    pub(super) avoidable_at: Duration,
     /// All sampled runs that are reseeded at this time have the failure.
-    pub(super) inevitable: Duration,
+    pub(super) inevitable_at: Duration,
 }
 
 impl Interval {
     /// Returns the interval that is known without a search: the whole run.
     pub(super) fn unknown(run: &FailedRun<'_>) -> Self {
-        Interval { avoidable: Duration::ZERO, inevitable: run.time }
+        Interval { avoidable_at: Duration::ZERO, inevitable_at: run.time }
     }
 
     /// Returns the bounds in nanoseconds, if the interval is at most a tenth of the run's `length`.
     pub(super) fn bounds_if_narrow(&self, length: Duration) -> Option<(u64, u64)> {
-        let Interval { avoidable, inevitable } = *self;
-        let is_narrow =
-            !avoidable.is_zero() && inevitable - avoidable <= (length / 10).max(RESOLUTION);
-        is_narrow.then_some((avoidable.as_nanos() as u64, inevitable.as_nanos() as u64))
+        let Interval { avoidable_at, inevitable_at } = *self;
+        let is_narrow = !avoidable_at.is_zero()
+            && inevitable_at - avoidable_at <= (length / 10).max(RESOLUTION);
+        is_narrow.then_some((avoidable_at.as_nanos() as u64, inevitable_at.as_nanos() as u64))
     }
 }
 
-/// Returns the failure of a seed, or the first failure that random seeds give in this time.
+/// Returns the failed run for `seed`, or else the first that random seeds find before the deadline.
 pub(super) fn find_failure<'a>(
     trials: &Trials,
     tests: &'a [Test],
@@ -223,7 +223,7 @@ pub(super) fn bisect(trials: &Trials, best: &FailedRun<'_>, deadline: Instant) -
     let mut interval = Interval::unknown(best);
     // Many failures are inevitable from the start, so check that first.
     let mut at = Duration::ZERO;
-    while interval.inevitable - interval.avoidable > RESOLUTION {
+    while interval.inevitable_at - interval.avoidable_at > RESOLUTION {
         let (failed, escaped) = (AtomicU64::new(0), AtomicBool::new(false));
         trials.repeat_on_all_cores(deadline, || {
             match fails_after_fork(trials, best, at) {
@@ -234,12 +234,12 @@ pub(super) fn bisect(trials: &Trials, best: &FailedRun<'_>, deadline: Instant) -
             !escaped.load(Relaxed) && failed.load(Relaxed) < FORKS_PER_POINT
         });
         match (escaped.into_inner(), failed.into_inner()) {
-            (true, _) => interval.avoidable = at,
-            (false, FORKS_PER_POINT..) => interval.inevitable = at,
+            (true, _) => interval.avoidable_at = at,
+            (false, FORKS_PER_POINT..) => interval.inevitable_at = at,
             _ => break,
         }
         at = Duration::from_micros(
-            (interval.avoidable + interval.inevitable).as_micros() as u64 / 2,
+            (interval.avoidable_at + interval.inevitable_at).as_micros() as u64 / 2,
         );
     }
     interval
@@ -253,11 +253,11 @@ pub(super) fn measure_risks(
     deadline: Instant,
 ) -> Vec<Risk> {
     trials.progress.set_message("measuring the probability of the failure");
-    let Interval { avoidable, inevitable } = *interval;
+    let Interval { avoidable_at, inevitable_at } = *interval;
     // If the interval is wide, the rise may be anywhere.
-    let last = if avoidable > inevitable / 2 { avoidable } else { inevitable };
+    let last = if avoidable_at > inevitable_at / 2 { avoidable_at } else { inevitable_at };
     let before = (0..SAMPLE_POINTS - 1).map(|k| last - last / 3_u32.pow(k));
-    let times = before.chain([last, inevitable]).map(|t| t.as_micros() as u64);
+    let times = before.chain([last, inevitable_at]).map(|t| t.as_micros() as u64);
     let mut risks = Vec::from_iter(times.map(|t| Risk { t: t * 1000, failed: 0, tries: 0 }));
     risks.dedup_by_key(|risk| risk.t);
     let (count, next, risks) = (risks.len(), AtomicU64::new(0), Mutex::new(risks));

@@ -26,7 +26,6 @@ pub(super) struct FailedRun<'a> {
     peers: usize,
     pub(super) rpcs: u64,
     pub(super) faults: u64,
-    /// The length of the run in virtual time.
     pub(super) time: Duration,
     pub(super) hash: String,
     /// The wall-clock time of its process.
@@ -39,13 +38,12 @@ impl FailedRun<'_> {
         (self.rpcs, self.faults, self.time)
     }
 
-    /// Returns whether the check of the history has failed.
+    /// Returns whether the history check failed.
     pub(super) fn has_wrong_history(&self) -> bool {
         self.failure.finding.kind == FailureKind::WrongHistory
     }
 
-    /// Returns whether a client has got a wrong result. A test notices this in the history, or
-    /// knows what a call must return.
+    /// Returns whether a client got a wrong result, as found by the history check or an assertion.
     pub(super) fn has_wrong_result(&self) -> bool {
         self.failure.finding.kind.is_about_result()
     }

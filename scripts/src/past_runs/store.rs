@@ -1,4 +1,4 @@
-//! Stores the results of batches in virtual time, for `lab status`.
+//! Stores the results of simulated test runs, for `lab status`.
 
 use std::path::Path;
 use std::time::SystemTime;
@@ -30,8 +30,8 @@ fn batch_from_tally(tally: &Tally, began: SystemTime) -> Batch {
     batch
 }
 
-/// Adds the results of a batch with these tests, and removes those of earlier code that
-/// it replaces. If the batch has `repeated` a failed run, it replaces that run.
+/// Stores a batch's results, and removes the results of older code that they supersede. If the
+/// batch replayed the failure `repeated`, it replaces that run.
 pub(crate) fn save(
     root: &Path,
     target: &Path,
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_batch_as_large_replaces_one_of_other_code() {
+    fn a_smaller_batch_does_not_evict_results_of_older_code() {
         let folder = tempfile::tempdir().unwrap();
         let target = folder.path();
         let [x, y] = ["a::x_2A", "a::y_2A"].map(|path| test(path, 1));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn batches_that_end_together_all_count() {
+    fn concurrent_saves_lose_no_results() {
         let folder = tempfile::tempdir().unwrap();
         let test = test("a::x_2A", 1);
         std::thread::scope(|scope| {

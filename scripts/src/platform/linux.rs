@@ -1,4 +1,4 @@
-//! Measures and limits what processes use, for the sandbox.
+//! Measures and limits the resource usage of sandboxed processes on Linux.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -39,7 +39,7 @@ pub(crate) fn resource_usage(leader: u32) -> ResourceUsage {
     }
     let mut usage = ResourceUsage::default();
     for stat in stats.iter().filter(|stat| family.contains(&stat.pid)) {
-        // A process that has ended counts in the time of its parent.
+        // The CPU time of a reaped child is accounted to its parent.
         let children = stat.cutime.max(0).cast_unsigned() + stat.cstime.max(0).cast_unsigned();
         let ticks = stat.utime + stat.stime + children;
         usage.processes += 1;
@@ -66,8 +66,8 @@ pub(crate) fn set_limits(
             let mut current = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
             // SAFETY: `current` has room for what the call writes.
             let mut result = unsafe { libc::getrlimit(resource, &raw mut current) };
-            // Only root may raise a limit. Keep the hard limit above the soft one, because its
-            // signal would not say why the process was killed.
+            // Only root may raise a limit. Keep the hard limit above the soft one, because the hard
+            // CPU limit sends SIGKILL, which would not say why the process was killed.
             let [rlim_cur, rlim_max] = [limit, limit + 1].map(|limit| limit.min(current.rlim_max));
             let new = libc::rlimit { rlim_cur, rlim_max };
             if result == 0 {

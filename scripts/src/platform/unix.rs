@@ -17,19 +17,19 @@ pub(crate) const STOP_SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 pub(crate) const TEMP_VARIABLE: &str = "TMPDIR";
 
 /// Shields a command from Ctrl-C at the terminal.
-pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
+pub(crate) fn shield_from_ctrl_c(command: &mut Command) -> &mut Command {
     command.process_group(0)
 }
 
 /// A child with all processes that it starts: a process group. Do not call `wait` on the
-/// child, because [`ProcessGroup::end`] reaps it.
+/// child, because [`ProcessGroup::kill_and_reap`] reaps it.
 #[derive(Debug)]
 pub(crate) struct ProcessGroup(Child);
 
 impl ProcessGroup {
     /// Starts a command. Ctrl-C at the terminal does not reach it.
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
-        without_ctrl_c(command).spawn().map(ProcessGroup)
+        shield_from_ctrl_c(command).spawn().map(ProcessGroup)
     }
 
     pub(crate) fn id(&self) -> u32 {
@@ -37,13 +37,13 @@ impl ProcessGroup {
     }
 
     /// Returns a function that waits until the child has ended.
-    pub(crate) fn waiter(&self) -> impl FnOnce() + Send + use<> {
+    pub(crate) fn exit_waiter(&self) -> impl FnOnce() + Send + use<> {
         let id = self.id();
         move || await_end(id)
     }
 
     /// Kills the remaining processes. Returns the child's status, and the user and system time.
-    pub(crate) fn end(self) -> (ExitStatus, [Duration; 2]) {
+    pub(crate) fn kill_and_reap(self) -> (ExitStatus, [Duration; 2]) {
         let id = self.id().cast_signed();
         // SAFETY: this system call accesses no memory. The child is not reaped yet, so no
         // other process or group can have its id.

@@ -27,7 +27,7 @@ pub(crate) const STOP_SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
 pub(crate) const TEMP_VARIABLE: &str = "TMP";
 
 /// Shields a command from Ctrl-C at the terminal.
-pub(crate) fn without_ctrl_c(command: &mut Command) -> &mut Command {
+pub(crate) fn shield_from_ctrl_c(command: &mut Command) -> &mut Command {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP)
 }
 
@@ -44,7 +44,7 @@ impl ProcessGroup {
         // SAFETY: the handle is new.
         let job = unsafe { HandleOrNull::from_raw_handle(CreateJobObjectW(null(), null())) };
         let job = OwnedHandle::try_from(job).map_err(|_| io::Error::last_os_error())?;
-        let child = without_ctrl_c(command).spawn()?;
+        let child = shield_from_ctrl_c(command).spawn()?;
         // SAFETY: both handles are open. The call fails if the child has ended already.
         unsafe { AssignProcessToJobObject(job.as_raw_handle(), child.as_raw_handle()) };
         Ok(ProcessGroup { child, job })
@@ -55,14 +55,14 @@ impl ProcessGroup {
     }
 
     /// Returns a function that waits until the child has ended.
-    pub(crate) fn waiter(&self) -> impl FnOnce() + Send + use<> {
+    pub(crate) fn exit_waiter(&self) -> impl FnOnce() + Send + use<> {
         let child = self.child.as_handle().try_clone_to_owned().expect("the handle is open");
         // SAFETY: the handle is open.
         move || _ = unsafe { WaitForSingleObject(child.as_raw_handle(), INFINITE) }
     }
 
     /// Kills the remaining processes. Returns the child's status, and the user and system time.
-    pub(crate) fn end(mut self) -> (ExitStatus, [Duration; 2]) {
+    pub(crate) fn kill_and_reap(mut self) -> (ExitStatus, [Duration; 2]) {
         let job = self.job.as_raw_handle();
         // SAFETY: the handle is open.
         unsafe { TerminateJobObject(job, 1) };

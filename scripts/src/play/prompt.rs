@@ -104,7 +104,7 @@ impl Session<'_> {
                 }
                 text => text?,
             };
-            // Pasted lines come together.
+            // A paste arrives as one multi-line string.
             let is_pasted = scenario::lines(&text).count() > 1;
             for line in scenario::lines(&text) {
                 editor.add_history_entry(line)?;
@@ -201,7 +201,7 @@ impl Session<'_> {
 
     /// Plays a changed scenario. Ctrl-C ends only the player's process.
     fn run(&self, source: &Scenario) -> Result<Run> {
-        // An earlier signal is not about this run. A dumb terminal sends one even at the prompt.
+        // Discard an earlier signal. A dumb terminal sends one even at the prompt.
         self.is_interrupted.store(false, Ordering::SeqCst);
         let mut source = source.clone();
         if !self.may_be_legacy {

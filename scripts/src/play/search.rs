@@ -38,7 +38,7 @@ const EXTRA_TRIALS: u64 = 100;
 /// The time for shrinking, from the first failure on.
 const SHRINK_TIME: Duration = Duration::from_secs(8);
 
-/// The CPU seconds after which a thread that never waits is stuck. Each such run takes this long.
+/// The CPU seconds after which a thread that never blocks is stuck. Each such run takes this long.
 const WATCHDOG_SECONDS: &str = "0.3";
 
 /// The number of lines of the failure report that a saved script quotes.
@@ -227,7 +227,7 @@ fn file_lines(found: &Repro) -> Vec<String> {
     lines
 }
 
-/// Writes a script, but never over a file of the user's, which may have appeared meanwhile.
+/// Writes a script without overwriting a user's file, which may have appeared during the search.
 fn write(path: &Path, text: &str, may_replace: bool) -> Result<()> {
     let file = if may_replace { File::create(path) } else { File::create_new(path) };
     file.and_then(|mut file| file.write_all(text.as_bytes()))

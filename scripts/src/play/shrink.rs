@@ -38,7 +38,7 @@ impl Repro {
     }
 }
 
-/// Plays a script with a seed, and returns the lines that have begun.
+/// Plays a script with a seed. Returns the lines that started, and the outcome.
 pub(super) type PlayFn<'a> = &'a mut dyn FnMut(&Script, u64) -> Result<(Script, End)>;
 
 struct Shrinker<'a> {
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn after_the_deadline_a_script_only_gets_its_names() {
+    fn after_the_deadline_only_names_are_normalized() {
         let past = Instant::now().checked_sub(Duration::from_millis(1));
         let same = shrink(failing_script(), &mut play, past).unwrap();
         let expected = "tick S0;run 1s;elect S1 by S2 S3;tick S4;start S1 a;start S1 b;release";

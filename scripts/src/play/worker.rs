@@ -114,7 +114,7 @@ impl Process {
         command.env(SERVE, "1").env_remove("RUST_BACKTRACE").env_remove("LAB_BACKTRACE");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         // The search would mistake an exit by Ctrl-C for a failure.
-        crate::platform::without_ctrl_c(&mut command);
+        crate::platform::shield_from_ctrl_c(&mut command);
         let mut child = command.spawn().context("cannot start the test binary")?;
         let mut output = BufReader::new(child.stderr.take().expect("the output is a pipe"));
         let (sender, answers) = mpsc::channel();

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn a_share_counts_the_tests_that_look_for_it() {
+    fn percentages_count_only_tests_that_track_the_fault() {
         let [crash, none] = [true, false].map(|b| format!(r#"{{"faults":{{"crash":{b}}}}}"#));
         let missed = r#"{"situations":{"two \u001b leaders":false}}"#;
         let text = format_tables(&[

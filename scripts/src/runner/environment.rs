@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cargo;
 
-/// The first argument of this program as Cargo's runner. The second is the test binary.
+/// Marks an invocation as Cargo's target runner. The next argument is the test binary.
 const RUNNER_FLAG: &str = "--print-environment";
 
 /// The variables that Cargo adds or changes.

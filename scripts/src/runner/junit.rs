@@ -6,13 +6,11 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use super::results::{Failed, Results, Tally, describe_undecided};
 
-/// Returns the file of a batch.
 pub(crate) fn to_xml(results: &Results) -> String {
     let ran = results.tests.iter().filter(|tally| tally.runs > 0);
     file("dstest", vec![suite("dstest", results.wall_s, ran.map(case))])
 }
 
-/// Returns the text of a file with these suites.
 pub(crate) fn file(name: &str, suites: Vec<TestSuite>) -> String {
     let mut report = Report::new(name);
     report.set_time(suites.iter().filter_map(|suite| suite.time).sum()).add_test_suites(suites);
@@ -26,7 +24,6 @@ pub(crate) fn suite(name: &str, seconds: f64, cases: impl Iterator<Item = TestCa
     suite
 }
 
-/// Returns the case of a test that ran.
 pub(crate) fn case(tally: &Tally) -> TestCase {
     if tally.failed == 0 {
         return with_status(tally, TestCaseStatus::success());
@@ -63,8 +60,8 @@ fn with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
     case
 }
 
-/// Replaces the characters that XML does not allow. The library would drop control
-/// characters, and keep the other two.
+/// Replaces the characters that XML forbids. `quick_junit` would drop control characters, and keep
+/// U+FFFE and U+FFFF.
 fn escape(text: &str) -> String {
     printing::escaped_lines(text).replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
 }

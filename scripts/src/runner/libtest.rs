@@ -10,8 +10,7 @@ pub(crate) fn passed(output: &str) -> bool {
     output.contains("test result: ok. 1 passed;")
 }
 
-/// Returns why a test has failed: it has not panicked as `#[should_panic]` demands, it has
-/// returned an error, or it has panicked.
+/// Returns why a test failed: an unmet `#[should_panic]`, a panic, or a returned error.
 pub(crate) fn failure(output: &str) -> Option<Failure> {
     let find_message = |starts: &[&str]| {
         let line =

@@ -1,4 +1,4 @@
-//! Prevents two batches from writing into one folder.
+//! Locks dstest's output folder, so that two batches of tests cannot write to it at once.
 //!
 //! A batch holds a lock on a file in its folder until it ends. The system releases the
 //! lock when the process ends, even after a crash.

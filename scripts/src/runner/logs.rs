@@ -10,7 +10,7 @@ use crate::files::unwritable;
 
 /// The number of bytes to keep from the beginning of a long log, and also from its end.
 /// The limit is needed because a run that hangs in a loop can write for minutes.
-const BYTES_PER_END: u64 = 8 << 20;
+const HEAD_TAIL_BYTES: u64 = 8 << 20;
 
 /// The folder for logs. dstest creates it with the first log.
 #[derive(Debug)]
@@ -55,7 +55,7 @@ impl LogFolder {
 
     /// Copies the output of a process to the path of a log. The error names the path.
     pub(crate) fn save_log(&self, output: &Path, log: &Path) -> Result<()> {
-        copy_truncated(output, &mut self.create_log(log)?, BYTES_PER_END)
+        copy_truncated(output, &mut self.create_log(log)?, HEAD_TAIL_BYTES)
             .with_context(|| unwritable(log))
     }
 }

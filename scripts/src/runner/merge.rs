@@ -9,8 +9,8 @@ use super::Clock;
 use super::results::{Tally, Usage};
 
 impl Tally {
-    /// Adds the runs of another batch, and returns how many of them were here already. If one side
-    /// has all runs of the other, it stays as it is.
+    /// Adds the runs of another batch, and returns the number of duplicates. If one side contains
+    /// all runs of the other, that side is the result.
     ///
     /// A partial overlap is an error, because runs cannot be subtracted from a mean. So is a seed
     /// that fails only on the smaller side: it ran with different code, and its failure must not
@@ -57,8 +57,8 @@ impl Tally {
     }
 }
 
-/// A set of numbers, as the first and the last number of each range. In a file, a range is a
-/// text such as `0x1-0x28`, because many JSON readers do not keep 64 bits of a number.
+/// A set of numbers, stored as inclusive ranges. A range is serialized as a string such as
+/// `0x1-0x28`, because many JSON readers round 64-bit numbers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "Vec<String>", try_from = "Vec<String>")]
 pub(crate) struct RangeSet(BTreeMap<u64, u64>);

@@ -33,8 +33,8 @@ const MIN_FRAGMENT_LEN: usize = 3;
 pub(crate) struct Years {
     /// The edition whose names the tests have.
     workspace: &'static Edition,
-    /// The year whose parts count. Without it, a tag selects the tests that end in it in the
-    /// labs of the usual year, and `all` selects the labs of all years.
+    /// The year whose lab parts apply. Without it, a tag selects the tests with that suffix in the
+    /// default year's labs, and `all` selects the labs of all years.
     chosen: Option<&'static Edition>,
 }
 
@@ -57,7 +57,7 @@ impl Years {
         self.workspace.lab_in(package).is_some()
     }
 
-    /// Returns the lab with a name, preferably one of the year.
+    /// Finds a lab by name, preferring the chosen year's.
     fn lab(self, name: &str) -> Option<&'static Lab> {
         [self.numbering(), Edition::of_repository()].iter().find_map(|year| year.lab(name).ok())
     }
@@ -97,7 +97,7 @@ impl<'a> TestInfo<'a> {
         self.suffix.is_some_and(|suffix| self.entry.is_none() || split(self.name()).1 == suffix)
     }
 
-    /// Returns the part that has the test in the year.
+    /// Returns the lab part that contains the test in the chosen year.
     fn part(&self, years: Years) -> Option<&'static Part> {
         let parts = || self.lab.into_iter().flat_map(|lab| years.numbering().parts_of(lab));
         if let (Some(entry), Some(_)) = (self.entry, years.chosen) {
@@ -126,7 +126,7 @@ impl<'a> TestInfo<'a> {
         self.name() == list || tests.iter().any(|test| test.is(self.name()))
     }
 
-    /// Returns whether the test had a normalized name in Go, with the tag of any year or none.
+    /// Returns whether the normalized `name` is the test's name in Go, with any year's tag or none.
     fn has_go_name(&self, name: &str) -> bool {
         let Some((lab, suffix)) = self.lab.zip(self.suffix) else { return false };
         let own =
@@ -207,7 +207,7 @@ pub(crate) fn is_course_test(test: &Test) -> bool {
     TestInfo::new(test, Years::new(None, None)).is_standard()
 }
 
-/// Returns whether a test runs in real time with both clocks. One run takes many seconds.
+/// Returns whether a test runs in real time regardless of `LAB_CLOCK`. A run takes many seconds.
 pub(crate) fn starts_processes(test: &Test) -> bool {
     Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
 }
@@ -351,7 +351,7 @@ fn find_name_or_fragment<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -
 
 /// Returns the error for a name that matches nothing.
 fn no_match_message(name: &str, years: Years, tests: &[TestInfo]) -> String {
-    // Of the years in which the name means the same labs, name only the last.
+    // Among years in which the name selects the same labs, suggest only the latest.
     let mut meanings = BTreeSet::from([BTreeSet::new()]);
     let is_new = |year: &&'static Edition| {
         let found = find(name, Years { chosen: Some(year), ..years }, tests);
@@ -374,7 +374,7 @@ fn no_match_message(name: &str, years: Years, tests: &[TestInfo]) -> String {
         names.extend(info.part(years).map(|part| part.tag));
     }
     let wanted = normalize(split_package(name).1);
-    // MIT's handouts use pieces of names, such as `Partition`.
+    // MIT's handouts use partial names, such as `Partition`.
     let distance = |name: &&str| {
         let name = normalize(name);
         (!name.contains(&wanted), strsim::damerau_levenshtein(&wanted, &name))

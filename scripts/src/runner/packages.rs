@@ -31,9 +31,9 @@ pub(crate) fn build(
     })
 }
 
-/// Returns the packages that have the named tests, and the number of these tests. The course's
-/// labs come first: another package counts only for a name that they lack. Last come the tests in
-/// the labs' `src`, which need a further build. A name that is nowhere counts as a fragment.
+/// Returns the packages that contain the named tests, and the number of these tests. Looks for each
+/// name in the course's labs, then in other packages, then in the labs' unit tests, which need an
+/// extra build. A name that matches nothing is treated as a substring.
 fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64)> {
     let mut labs = metadata.labs();
     if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
@@ -70,7 +70,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
             }
         }
     }
-    // The sources do not show a test that a macro makes.
+    // Scanning the sources misses tests that macros generate.
     let is_all = labs.is_empty() && names.iter().any(|name| name == "all" || name == "everything");
     labs.append(&mut others);
     labs.retain(|lab| is_all || is_in(&named, lab));
@@ -83,7 +83,7 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
 pub(crate) fn scan_tests(packages: &[Lab]) -> Vec<Test> {
     let of_package = |lab: &Lab| {
         let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
-        let paths = paths.chain(lab.own_harnesses().map(str::to_owned));
+        let paths = paths.chain(lab.custom_harnesses().map(str::to_owned));
         paths.map(|path| Test::new(&lab.package, &path)).collect::<Vec<_>>()
     };
     packages.iter().flat_map(of_package).collect()

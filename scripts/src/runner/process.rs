@@ -24,11 +24,8 @@ pub(crate) struct Process {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ExitInfo {
     pub(crate) status: ExitStatus,
-    /// Time from its start to its end.
     pub(crate) wall: Duration,
-    /// CPU time in user code.
     pub(crate) user: Duration,
-    /// CPU time in the system.
     pub(crate) system: Duration,
 }
 
@@ -37,7 +34,7 @@ impl Process {
     pub(crate) fn start(command: &mut Command) -> io::Result<Self> {
         let started = Instant::now();
         let group = ProcessGroup::start(command)?;
-        let await_end = group.waiter();
+        let await_end = group.exit_waiter();
         let (sender, ended) = channel();
         std::thread::spawn(move || {
             await_end();
@@ -61,7 +58,7 @@ impl Process {
     /// Kills the remaining processes of the group.
     pub(crate) fn end(self) -> ExitInfo {
         let wall = self.started.elapsed();
-        let (status, [user, system]) = self.group.end();
+        let (status, [user, system]) = self.group.kill_and_reap();
         ExitInfo { status, wall, user, system }
     }
 }

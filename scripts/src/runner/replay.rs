@@ -77,7 +77,7 @@ impl Command {
     }
 }
 
-/// Returns whether this program comes from `cargo install`. Its projects lack the kit's aliases.
+/// Returns whether this binary came from `cargo install`, whose users lack our Cargo aliases.
 fn is_installed() -> bool {
     let program = std::env::current_exe().unwrap_or_default();
     program.ancestors().nth(2).is_some_and(|root| root.join(".crates.toml").exists())

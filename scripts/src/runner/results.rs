@@ -1,4 +1,4 @@
-//! The results of a batch. Results of several machines can be merged.
+//! Accumulates the results of a batch of test runs, and merges those of several machines.
 //!
 //! These types also define the format of the file that `--json` writes.
 //! `docs/dstest.md` describes the format.
@@ -55,13 +55,13 @@ pub(crate) struct Tally {
     /// The seeds of the runs. Files of earlier versions lack them.
     #[serde(default, skip_serializing_if = "RangeSet::is_empty")]
     pub(crate) seeds: RangeSet,
-    /// In merged results, a number for each batch.
+    /// In merged results, the id of each batch.
     #[serde(default, skip_serializing_if = "RangeSet::is_empty")]
     pub(crate) batches: RangeSet,
     /// The seconds per run: CPU time if the tests run in virtual time, otherwise time on the
     /// wall clock.
     pub(crate) time_s: Moments,
-    /// Lab seconds per run.
+    /// The seconds per run on the run's own clock, virtual or real.
     pub(crate) virtual_s: Moments,
     /// Requests per run.
     pub(crate) rpcs: Moments,
@@ -312,7 +312,7 @@ impl Tally {
         Ok(())
     }
 
-    /// Adds runs that are all new.
+    /// Adds a tally that shares no runs with this one.
     pub(super) fn add(&mut self, other: Tally) {
         self.batches = self.batch_ids();
         self.batches.extend(&other.batch_ids());
@@ -331,12 +331,11 @@ impl Tally {
         self.failures.extend(other.failures);
     }
 
-    /// Returns the share of runs that failed.
     pub(crate) fn rate(&self) -> f64 {
         if self.runs == 0 { 0.0 } else { self.failed as f64 / self.runs as f64 }
     }
 
-    /// Returns the 95 % interval of the share of runs that fail.
+    /// Returns the 95 % confidence interval of the failure rate.
     pub(crate) fn interval(&self) -> (f64, f64) {
         wilson(self.failed, self.runs)
     }
@@ -458,7 +457,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_do_not_split_a_group() {
+    fn failures_that_differ_only_in_numbers_are_grouped() {
         let results = results(vec![
             tally("a::x_2A", &[(9, "server 10 and Some(2) differ"), (4, "no leader")]),
             tally("a::y_2A", &[(7, "server 1 and None differ")]),
@@ -518,18 +517,18 @@ mod tests {
 
     #[test]
     fn merge_rejects_sums_that_are_too_large() {
-        let most = || {
+        let largest = || {
             let mut file = parse_modified("\"runs\": 1", "\"runs\": 9007199254740992").unwrap();
             file.tests[0].failures.clear();
             file
         };
-        let mut other = most();
+        let mut other = largest();
         (other.tests[0].seeds, other.tests[0].processes.real_s) = (RangeSet::default(), 1.0);
-        let error = format!("{:#}", most().merge(other).unwrap_err());
+        let error = format!("{:#}", largest().merge(other).unwrap_err());
         assert_eq!(error, format!("test \"a::x_2A\": {RANGE_ERROR}"));
-        let mut other = most();
+        let mut other = largest();
         other.tests[0].test = "a::y_2A".to_owned();
-        assert_eq!(most().merge(other).unwrap_err().to_string(), RANGE_ERROR);
+        assert_eq!(largest().merge(other).unwrap_err().to_string(), RANGE_ERROR);
     }
 
     #[test]

@@ -20,7 +20,7 @@ use crate::platform::{self, KillReason};
 const BUBBLEWRAP: &str = "bwrap";
 
 /// Truncated output keeps this many bytes of its start, and at least as many of its end.
-const BYTES_PER_END: usize = 64 << 10;
+const HEAD_TAIL_BYTES: usize = 64 << 10;
 
 /// The message for a process that was killed from outside the sandbox.
 const KILLED_MESSAGE: &str = "was killed by the system, which may have run out of memory";
@@ -40,9 +40,8 @@ const SYSTEM_PATHS: [&str; 8] = [
 /// The resource limits of a program.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
-    /// CPU time in seconds.
     pub(crate) cpu: u64,
-    /// Resident memory in MiB. What is only reserved, such as the stacks of threads, does not count.
+    /// Resident memory. Memory that is only reserved, such as thread stacks, does not count.
     pub(crate) memory: u64,
     /// The size of a file in MiB. With bubblewrap, also the size of all temporary files.
     pub(crate) files: u64,
@@ -64,7 +63,7 @@ pub(crate) enum Isolation {
 pub(crate) struct Sandbox {
     pub(crate) limits: Limits,
     pub(crate) isolation: Isolation,
-    /// The id of the program's user and group, if they are not ours.
+    /// The user and group id to run as, if different from this process's.
     pub(crate) user: Option<u32>,
     /// Whether the program runs at low priority, so that real-time tests get the cores.
     pub(crate) is_low_priority: bool,
@@ -73,7 +72,7 @@ pub(crate) struct Sandbox {
     pub(crate) readable: Vec<[PathBuf; 2]>,
     /// The files and folders that the program may change.
     pub(crate) writable: Vec<PathBuf>,
-    /// A folder that an isolated program must not see, even if it is in a folder of the system.
+    /// A folder to hide from an isolated program, even if it is under a system path.
     pub(crate) secret: Option<PathBuf>,
 }
 
@@ -149,7 +148,7 @@ impl Sandbox {
         if let Some(folder) = inner.get_current_dir().filter(|_| !self.isolates()) {
             command.current_dir(folder);
         }
-        // `Sandbox::exceeded_limit` counts all processes, so it should notice the limit of CPU time first.
+        // Add slack, so that `exceeded_limit`, which sums all processes, hits the CPU limit first.
         let limits = [self.limits.cpu + 2, self.limits.files << 20];
         platform::set_limits(&mut command, limits, self.user, self.is_low_priority);
         command
@@ -239,7 +238,7 @@ pub(crate) fn is_shortage(line: &str) -> bool {
 pub(crate) struct Capture {
     buffer: Arc<Mutex<Vec<u8>>>,
     /// Closes at the end of the output.
-    ended: Receiver<()>,
+    eof: Receiver<()>,
 }
 
 impl Capture {
@@ -247,27 +246,27 @@ impl Capture {
     pub(crate) fn attach(command: &mut Command) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
         command.stdout(writer.try_clone()?).stderr(writer);
-        let (buffer, (open, ended)) = (Arc::new(Mutex::new(Vec::new())), channel());
+        let (buffer, (open, eof)) = (Arc::new(Mutex::new(Vec::new())), channel());
         let shared = Arc::clone(&buffer);
         std::thread::Builder::new().spawn(move || {
-            let (_open, mut block) = (open, vec![0; BYTES_PER_END]);
+            let (_open, mut block) = (open, vec![0; HEAD_TAIL_BYTES]);
             while let Ok(length @ 1..) = reader.read(&mut block) {
                 let mut buffer = shared.lock().expect("no holder panics");
                 buffer.extend_from_slice(&block[..length]);
-                if buffer.len() > 4 * BYTES_PER_END {
-                    let end = buffer.split_off(BYTES_PER_END);
+                if buffer.len() > 4 * HEAD_TAIL_BYTES {
+                    let end = buffer.split_off(HEAD_TAIL_BYTES);
                     buffer.extend_from_slice(b"\n(output is cut here)\n");
-                    buffer.extend_from_slice(&end[end.len() - BYTES_PER_END..]);
+                    buffer.extend_from_slice(&end[end.len() - HEAD_TAIL_BYTES..]);
                 }
             }
         })?;
-        Ok(Capture { buffer, ended })
+        Ok(Capture { buffer, eof })
     }
 
     /// Returns the output of a program that has ended. Without bubblewrap, a process that has left
     /// its group may keep the pipe open.
     pub(crate) fn finish(self) -> Vec<u8> {
-        let _ = self.ended.recv_timeout(Duration::from_secs(5));
+        let _ = self.eof.recv_timeout(Duration::from_secs(5));
         std::mem::take(&mut self.buffer.lock().expect("no holder panics"))
     }
 }
@@ -289,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn much_output_is_cut_and_ends_nothing() {
+    fn long_output_is_truncated_without_killing_the_process() {
         let (limit, output) = run("echo first; head -c 20000000 /dev/zero; echo last >&2");
         assert!(
             output.starts_with("first\n") && output.ends_with("last\n") && output.len() < 300_000
@@ -297,14 +296,14 @@ mod tests {
         assert_eq!(limit, None);
     }
 
-    /// `dd` asks for its buffer, as a thread does for its stack, and uses none of it.
+    /// `dd` reserves its buffer, as a thread does its stack, but never touches it.
     #[test]
     fn unused_memory_does_not_count() {
         assert_eq!(run("dd if=/dev/null of=/dev/null bs=100M status=none; echo $?").1, "0\n");
     }
 
     #[test]
-    fn a_limit_of_the_system_is_named() {
+    fn a_kill_by_the_os_reports_its_reason() {
         assert_eq!(
             run("exec head -c 2000000 /dev/zero >a").0.unwrap(),
             "wrote a file of more than 1 MiB"
@@ -313,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_in_a_folder_of_the_system_is_covered() {
+    fn a_folder_under_a_system_path_can_be_hidden() {
         let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
         if let Err(reason) = sandbox.isolate() {
             assert!(std::env::var_os("CI").is_none(), "{reason}");

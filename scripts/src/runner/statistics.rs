@@ -14,8 +14,8 @@ pub(crate) struct Moments {
     sum_of_squares: f64,
 }
 
-/// The form of [`Moments`] in a file. It has the standard deviation instead of the sum of
-/// squares, because more readers know this figure.
+/// The serialized form of [`Moments`]. It has the standard deviation, which is more familiar than
+/// the sum of squares.
 #[derive(Serialize, Deserialize)]
 struct Stored {
     count: u64,

@@ -33,14 +33,14 @@ pub(crate) struct Lab {
     pub(crate) folder: PathBuf,
     /// The root of its workspace.
     root: PathBuf,
-    /// Its folder, and those of the packages that it needs, except the kit's.
+    /// Its own folder and those of its path dependencies, except the framework's.
     pub(crate) code: Vec<PathBuf>,
     /// The names of the package's test binaries.
     binaries: Vec<String>,
     /// Whether the unit tests of its library and binaries count too. For a lab they do not.
     has_unit_tests: bool,
     /// The targets with `harness = false`: their tables in the manifest, and their names.
-    own_harnesses: Vec<(&'static str, String)>,
+    custom_harnesses: Vec<(&'static str, String)>,
     /// The folders with the sources of these tests.
     pub(crate) sources: Vec<PathBuf>,
 }
@@ -69,8 +69,8 @@ pub(crate) struct Test {
 pub(crate) enum Harness {
     /// Rust's test harness.
     Libtest,
-    /// The target's own `main`. The whole target is one test of its name, which passes by its exit
-    /// status. The text is the target's table in the manifest, such as `test`.
+    /// The target's own `main`. The target counts as one test, judged by its exit status. The
+    /// string is the target's table in the manifest, such as `test`.
     Own(&'static str),
 }
 
@@ -180,7 +180,7 @@ impl Target {
     }
 
     /// Returns whether the manifest sets `harness = false`, which Cargo's metadata omits.
-    fn has_own_harness(&self, manifest: &Value) -> bool {
+    fn has_custom_harness(&self, manifest: &Value) -> bool {
         let is_own = |target: &Value| target["harness"] == false;
         match &manifest[self.section()] {
             Value::Array(all) => all.iter().any(|one| one["name"] == self.name && is_own(one)),
@@ -242,7 +242,7 @@ impl Metadata {
     fn lab(&self, package: &Package) -> Lab {
         let manifest = std::fs::read_to_string(&package.manifest_path).unwrap_or_default();
         let manifest = toml_edit::de::from_str(&manifest).unwrap_or_default();
-        let own = package.targets.iter().filter(|it| it.test && it.has_own_harness(&manifest));
+        let own = package.targets.iter().filter(|it| it.test && it.has_custom_harness(&manifest));
         // Leave out test binaries that need special features. Without these, Cargo would refuse
         // to build a binary that the command names.
         let builds = |target: &&Target| target.is_test() && target.required_features.is_empty();
@@ -253,7 +253,7 @@ impl Metadata {
             root: self.workspace_root.clone(),
             code: self.with_dependencies(folder),
             has_unit_tests: false,
-            own_harnesses: own.map(|target| (target.section(), target.name.clone())).collect(),
+            custom_harnesses: own.map(|target| (target.section(), target.name.clone())).collect(),
             sources: vec![folder.join("tests")],
             package: package.name.clone(),
             test_package: package.name.clone(),
@@ -281,8 +281,8 @@ impl Metadata {
 
 impl Lab {
     /// Returns the names of the targets that have their own harness.
-    pub(crate) fn own_harnesses(&self) -> impl Iterator<Item = &str> {
-        self.own_harnesses.iter().map(|(_, name)| name.as_str())
+    pub(crate) fn custom_harnesses(&self) -> impl Iterator<Item = &str> {
+        self.custom_harnesses.iter().map(|(_, name)| name.as_str())
     }
 }
 
@@ -333,7 +333,7 @@ impl Workspace {
         labs: &[Lab],
         query_cargo: impl Fn() -> Environments,
     ) -> Result<Vec<Test>> {
-        // The tools that name a target folder work on their own copies, and keep no results.
+        // Tools that override the target folder work on copies, and store no results.
         let own = labs.first().filter(|_| self.target.is_none()).map(|lab| &lab.root);
         let hash_sources = || {
             let present = own.map(|root| Present::at(root));
@@ -393,7 +393,7 @@ impl Workspace {
         command
     }
 
-    /// Returns the command that builds and runs them.
+    /// Returns the command that builds and runs the tests of these labs.
     pub(crate) fn run_tests(&self, labs: &[Lab]) -> Command {
         let mut command = self.build("test");
         command.args(self.release.then_some("--release")).args(&self.features);
@@ -450,7 +450,7 @@ fn list_tests(
         code,
         ..Test::new(&lab.package, &target.name)
     };
-    if lab.own_harnesses.contains(&(target.section(), target.name.clone())) {
+    if lab.custom_harnesses.contains(&(target.section(), target.name.clone())) {
         return Ok(vec![Test { harness: Harness::Own(target.section()), ..whole }]);
     }
     let paths = |filter: &[&str]| -> Result<Vec<String>> {

@@ -4,11 +4,11 @@ use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
 use crate::support::{ChildOutput, Sandbox, entries};
-use crate::{SLOW, TWO_LEADERS, VOTES_TWICE};
+use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
 fn the_table_says_which_tests_catch_each_bug() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW]);
+    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     let marks = "<!-- bughunt: begin -->\n| raft/gone | old |\n<!-- bughunt: end -->";
     sandbox.write("ignored/bugs.md", &format!("before\n{marks}\nafter\n"));
     let output = sandbox.run(0, "--seeds 4 --jobs 2 --output ignored/bugs.md");
@@ -51,7 +51,7 @@ fn without_times(text: &str) -> String {
 }
 
 #[test]
-fn a_bug_that_escapes_sets_the_status() {
+fn an_uncaught_bug_gives_exit_status_1() {
     let sandbox = Sandbox::new(&[VOTES_TWICE]);
     let output = sandbox.run(1, "--seeds 2");
     assert_eq!(output.stdout.matches("not decided in 2 seeds").count(), 2, "{output:#?}");
@@ -81,7 +81,7 @@ fn a_report_that_names_another_cause_sets_the_status() {
 
 #[test]
 fn a_test_that_fails_without_the_bug_is_a_false_alarm() {
-    let sandbox = Sandbox::new(&[SLOW]);
+    let sandbox = Sandbox::new(&[SLOW_BUG]);
     let tests = sandbox.read("raft/tests/raft.rs");
     sandbox.write("raft/tests/raft.rs", &tests.replace("majority(3), 2", "majority(3), 7"));
     let output = sandbox.run(0, "--seeds 1");

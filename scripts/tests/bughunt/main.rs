@@ -11,4 +11,4 @@ mod verdicts;
 /// Bugs of the small workspace: name, kind, old code, new code.
 const TWO_LEADERS: (&str, &str, &str, &str) = ("two-leaders", "safety", "/ 2 + 1", "/ 2");
 const VOTES_TWICE: (&str, &str, &str, &str) = ("votes-twice", "safety", "!voted", "true");
-const SLOW: (&str, &str, &str, &str) = ("slow", "cost", "    10", "    1000");
+const SLOW_BUG: (&str, &str, &str, &str) = ("slow", "cost", "    10", "    1000");

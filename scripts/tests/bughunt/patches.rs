@@ -1,7 +1,7 @@
 //! Tests how `bughunt --check` validates patches and `--refresh` rebases them.
 
 use crate::support::Sandbox;
-use crate::{SLOW, TWO_LEADERS, VOTES_TWICE};
+use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
 fn patches_are_checked() {
@@ -34,7 +34,7 @@ fn an_invalid_patch_gives_a_one_line_error() {
 
 #[test]
 fn patches_are_rebased() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW]);
+    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     let code = sandbox.read("raft/src/lib.rs");
     // Change the line of the first bug and the line above the second bug's line. Only move
     // the line of the third bug.

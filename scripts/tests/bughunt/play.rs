@@ -1,7 +1,7 @@
 //! Tests `bughunt --play`, which hides a bug in a copy of the workspace, and `--reveal`.
 
 use crate::support::{Sandbox, entries};
-use crate::{SLOW, TWO_LEADERS, VOTES_TWICE};
+use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
 fn a_copy_hides_one_bug() {
@@ -24,7 +24,7 @@ fn a_copy_hides_one_bug() {
 
 #[test]
 fn number_and_folder_are_optional() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW]);
+    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     sandbox.run(0, "--play");
     sandbox.run(0, "--play ../mine");
     sandbox.run(0, "two-leaders --play 1 ../yours");
@@ -44,7 +44,7 @@ fn number_and_folder_are_optional() {
 }
 
 #[test]
-fn the_answer_of_a_release_is_revealed() {
+fn reveal_reads_answers_of_earlier_releases() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
     for stored in [
         include_str!("../releases/5b7197e4/game/.answer"),

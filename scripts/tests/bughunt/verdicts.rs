@@ -207,7 +207,7 @@ fn a_timeout_catches_no_bug() {
 }
 
 #[test]
-fn the_rules_that_need_views_are_listed() {
+fn rules_caught_only_by_state_checks_are_listed() {
     let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rule_bugs(INVARIANT_VIOLATION))]);
     let stdout = sandbox.run(0, "rules --without-views").stdout;
     let lines = "| vote:1 | breaks | votes_X, seed 1; without views: not caught |\n\
@@ -217,7 +217,7 @@ fn the_rules_that_need_views_are_listed() {
 }
 
 #[test]
-fn the_bugs_that_need_views_are_listed() {
+fn bugs_caught_only_by_state_checks_are_listed() {
     let code = format!("{INVARIANT_VIOLATION} servers / 2");
     let sandbox = Sandbox::new(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
     let stdout = sandbox.run(0, "--seeds 1 --without-views").stdout;

@@ -45,7 +45,7 @@ fn a_log_without_debug_lines_gets_a_hint() {
 }
 
 #[test]
-fn a_followed_file_in_utf16_may_begin_again() {
+fn a_followed_utf16_file_may_be_truncated() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let mut writer = file.as_file();
     writer.write_all(&utf16("\u{feff}000001 VOTE S0 votes in the first run\r\n")).unwrap();

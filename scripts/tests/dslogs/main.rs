@@ -224,7 +224,7 @@ fn the_error_names_a_log_that_cannot_be_read() {
 }
 
 #[test]
-fn a_full_output_is_reported() {
+fn disk_full_on_stdout_is_reported() {
     let full = Path::new("/dev/full");
     if !full.exists() {
         return;

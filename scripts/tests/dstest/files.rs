@@ -142,7 +142,7 @@ fn a_closed_pipe_does_not_end_the_batch() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_full_output_is_an_error_after_the_batch() {
+fn disk_full_on_stdout_is_reported_after_the_batch() {
     let sandbox = Sandbox::new();
     let full = || std::fs::File::options().write(true).open("/dev/full").unwrap();
     let mut command = sandbox.dstest("-n 2 passes_2A --json out.json");

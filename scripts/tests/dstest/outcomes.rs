@@ -111,7 +111,7 @@ fn a_test_that_dies_is_a_failure() {
 }
 
 #[test]
-fn a_test_without_a_report_counts_by_its_process() {
+fn a_test_without_a_report_is_judged_by_its_harness() {
     let sandbox = Sandbox::new();
     let output = sandbox.run("-n 3 reports_nothing_2D exits_early_2D panics_alone_2D --json j");
     output.assert(1, &["3x the run ended without a result, exit status: 0"]);

@@ -57,7 +57,7 @@ fn twin() {
 }
 "#;
 
-/// A macro that prints. Its test binary needs Cargo's path of libraries to start.
+/// A proc macro that prints. Its test binary cannot start without Cargo's library path.
 const MACRO: &str = r#"
 #[proc_macro_derive(Note)]
 pub fn note(_: proc_macro::TokenStream) -> proc_macro::TokenStream {

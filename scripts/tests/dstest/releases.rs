@@ -23,7 +23,7 @@ fn results_are_merged_without_loss() {
 }
 
 #[test]
-fn the_lines_of_reports_are_read() {
+fn reports_of_earlier_releases_are_read() {
     let reports = [
         include_str!("../releases/74d687e/report.jsonl"),
         include_str!("../releases/ec1a568/report.jsonl"),

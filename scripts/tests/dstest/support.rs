@@ -8,8 +8,7 @@ use std::time::{Duration, Instant};
 use serde_json::Value;
 use tempfile::TempDir;
 
-/// The manifest of the package of bad tests. The package has the name of a lab and no
-/// dependencies. The compiler prints a warning about the package.
+/// The fake lab has the name of a real one and no dependencies. It compiles with a warning.
 const MANIFEST: &str = "\
 [package]
 name = \"raft\"
@@ -18,10 +17,8 @@ edition = \"2024\"
 [workspace]
 ";
 
-/// The tests of the package.
 const TESTS: &str = include_str!("lab/raft.rs");
 
-/// Tests in a second binary of the same package.
 const MORE_TESTS: &str = "\
 #[test]
 fn apart_2025() {}
@@ -96,8 +93,8 @@ impl Sandbox {
         command
     }
 
-    /// Returns the command that runs dstest on the bad tests. Logs go to `out`, and there
-    /// are two workers, unless the arguments set something else.
+    /// Returns the command that runs dstest on the fake lab, by default with two workers and logs
+    /// in `out`.
     pub(crate) fn dstest(&self, arguments: &str) -> Command {
         let mut command = self.command();
         command.args(["-o", "out", "-p", "2", "--dev", "--manifest-path"]).arg(fake_lab());
@@ -105,7 +102,7 @@ impl Sandbox {
         command
     }
 
-    /// Runs dstest on the bad tests until it ends.
+    /// Runs dstest on the fake lab to completion.
     pub(crate) fn run(&self, arguments: &str) -> ChildOutput {
         ChildOutput::new(self.dstest(arguments).output().unwrap())
     }

@@ -23,7 +23,7 @@ const SKIPPED_KINDS: [&str; 10] = [
 /// The part of a trace that is exported.
 #[derive(Debug, Default)]
 pub(crate) struct Excerpt {
-    /// The steps in the order of time.
+    /// In chronological order.
     pub(crate) steps: Vec<Step>,
     /// The calls by their numbers.
     pub(crate) calls: BTreeMap<u64, Call>,
@@ -32,7 +32,6 @@ pub(crate) struct Excerpt {
 /// An event in a server, a client or the test.
 #[derive(Debug)]
 pub(crate) struct Step {
-    /// The time in nanoseconds.
     pub(crate) t: u64,
     /// Where it happens: `S1` for a server, otherwise the name of a thread.
     pub(crate) host: String,
@@ -91,7 +90,7 @@ impl Excerpt {
     pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<Excerpt> {
         let mut run = Excerpt::default();
         let mut calls = Calls::default();
-        // The calls that threads handle.
+        // Maps each handler thread to its call.
         let mut handlers = BTreeMap::new();
         for event in trace::events(trace, |kind| !SKIPPED_KINDS.contains(&kind)) {
             let event = event?;
@@ -108,7 +107,7 @@ impl Excerpt {
             }
             let kind = match calls.add(&event) {
                 Some((index, stage)) => run.update(&calls.all()[index], stage, &event),
-                // A call that was sent before the wanted part has no sender.
+                // Skip a call that was sent before the exported range: its sender is unknown.
                 None if Calls::knows(&event.kind) => None,
                 None => Some(StepKind::Other(describe(&event))),
             };

@@ -25,7 +25,7 @@ const KIND_CLIENT: u32 = 3;
 
 const STATUS_ERROR: u32 = 2;
 
-/// Writes a run as one request of the protocol.
+/// Writes a run as one OTLP export request.
 pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
     let trace = Trace::new(bundle, run);
     let mut spans = vec![trace.root_span(bundle, run)];
@@ -80,7 +80,6 @@ impl Trace {
         root
     }
 
-    /// The span of a call at its caller.
     fn client_span(&self, id: u64, call: &Call) -> Value {
         let mut span = self.span(id, Some(ROOT_SPAN_ID), KIND_CLIENT, call.name(), call.times());
         span["attributes"] = json!([
@@ -117,7 +116,7 @@ impl Trace {
         })
     }
 
-    /// The protocol has strings for times, because JSON readers may round large numbers.
+    /// OTLP encodes times as strings, because JSON readers may round large numbers.
     fn time(&self, t: u64) -> String {
         self.start_nanos.saturating_add(t).to_string()
     }

@@ -59,10 +59,9 @@ fn annotation((name, text): (&str, &str)) -> DebugAnnotation {
 #[derive(Default)]
 struct Tracks {
     packets: Vec<TracePacket>,
-    /// The number of tracks. Each track has the number as its id.
     count: u64,
     hosts: BTreeMap<String, u64>,
-    /// The tracks for slices of each host and kind, with the end of the last slice.
+    /// For each host and kind of slice: the track ids, each with the end time of its last slice.
     slices: BTreeMap<(String, &'static str), Vec<(u64, u64)>>,
 }
 

@@ -251,7 +251,7 @@ fn searched(name: &str, year: Option<u16>) -> Result<String> {
 }
 
 #[test]
-fn a_fragment_counts_where_no_name_matches() {
+fn unmatched_names_fall_back_to_substrings() {
     for (name, year, expected) in [
         ("Persist", None, "persist_1_2C"),
         ("elect", None, "initial_election_2A re_election_2A"),

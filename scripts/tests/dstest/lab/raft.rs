@@ -13,7 +13,7 @@ use std::time::Duration;
 
 type Verdict = Result<(), String>;
 
-fn variable(name: &str) -> Option<u64> {
+fn env_number(name: &str) -> Option<u64> {
     let value = std::env::var(name).ok()?;
     let parsed = match value.strip_prefix("0x") {
         Some(digits) => u64::from_str_radix(digits, 16),
@@ -24,12 +24,12 @@ fn variable(name: &str) -> Option<u64> {
 
 /// Runs a body for each seed up to the first that fails, as the tester does.
 fn for_each_seed(test: &str, body: impl Fn(u64) -> Verdict) {
-    let start = variable("LAB_SEED").expect("dstest sets the seed");
+    let start = env_number("LAB_SEED").expect("dstest sets the seed");
     let clock = std::env::var("LAB_CLOCK").unwrap_or_default();
     eprintln!("seed {start:#x} ({clock} clock)");
-    for run in 0..variable("LAB_RUNS").unwrap_or(1) {
+    for run in 0..env_number("LAB_RUNS").unwrap_or(1) {
         let seed = start + run;
-        if variable("VERBOSE").is_some_and(|level| level > 0) {
+        if env_number("VERBOSE").is_some_and(|level| level > 0) {
             eprintln!("000001 INFO S0 seed {seed}");
         }
         let verdict = body(seed);
@@ -63,7 +63,7 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
          \"cpu_s\":0.001,\"rpcs\":40,\"bytes\":99,\"ops\":1,\"panic\":{panic},\"place\":{place},\
          \"unknown\":{unknown}{clock},\"hash\":\"{hash:#018x}\"}}\n"
     );
-    // This variable has a line that the tester of a release wrote.
+    // `STORED_LINE` holds a report line from an earlier release.
     let line = std::env::var("STORED_LINE").unwrap_or(line);
     let mut file =
         OpenOptions::new().create(true).append(true).open(path).expect("the report opens");

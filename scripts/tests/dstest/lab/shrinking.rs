@@ -9,10 +9,10 @@ fn fail(test: &str, rpcs: u64, hash: u32) {
 
 /// All messages are the same, so only the kind tells failures apart.
 fn fail_with(kind: &str, test: &str, rpcs: u64, hash: u32) {
-    report(&format!(r#""finding":{{"kind":"{kind}"}}"#), test, rpcs, hash);
+    report_failure(&format!(r#""finding":{{"kind":"{kind}"}}"#), test, rpcs, hash);
 }
 
-fn report(fields: &str, test: &str, rpcs: u64, hash: u32) {
+fn report_failure(fields: &str, test: &str, rpcs: u64, hash: u32) {
     let seed = var("LAB_SEED").unwrap();
     let line = format!(
         r#"{{"test":"{test}","seed":"{seed}","verdict":"failed","virtual_s":2,"cpu_s":0,"rpcs":{rpcs},
@@ -60,8 +60,8 @@ fn wrong_get() {
     fail_with("no_progress", "wrong_get", 4, 3);
 }
 
-/// Returns whether the search has changed the run of seed 1.
-fn is_changed() -> bool {
+/// Returns whether this trial differs from the original run with seed 1.
+fn is_mutated_run() -> bool {
     let edits = var("LAB_EDITS").unwrap();
     var("LAB_SEED").unwrap() != "0x1" || !["st", "sw"].iter().any(|it| edits.starts_with(it))
 }
@@ -74,18 +74,18 @@ fn stalls() {
     if edits.contains("end:") {
         // The search for `wrong_get` may come here too.
         fail_with("wrong_history", "stalls", if edits.contains("clients:") { 9 } else { 30 }, 3);
-    } else if is_changed() {
-        report(r#""peers":1,"finding":{"kind":"no_progress"}"#, "stalls", 0, 2);
+    } else if is_mutated_run() {
+        report_failure(r#""peers":1,"finding":{"kind":"no_progress"}"#, "stalls", 0, 2);
     }
-    report(r#""peers":3,"finding":{"kind":"no_progress"}"#, "stalls", 500, 1);
+    report_failure(r#""peers":3,"finding":{"kind":"no_progress"}"#, "stalls", 500, 1);
 }
 
 /// The shorter runs break a different rule.
 #[test]
 fn two_rules() {
-    let (rule, rpcs) = if is_changed() { (2, 5) } else { (1, 500) };
+    let (rule, rpcs) = if is_mutated_run() { (2, 5) } else { (1, 500) };
     let finding = format!(r#""finding":{{"kind":"broken_rule","breach":{{"rule":"a:{rule}"}}}}"#);
-    report(&finding, "two_rules", rpcs, rule);
+    report_failure(&finding, "two_rules", rpcs, rule);
 }
 
 /// Fails early, but goes on: for 500 calls, or for 900 in a changed run.
@@ -93,7 +93,7 @@ fn two_rules() {
 fn goes_on() {
     let edits = var("LAB_EDITS").unwrap();
     let limit = edits.split_once("calls:").map_or(u64::MAX, |(_, most)| most.parse().unwrap());
-    fail_with("violation", "goes_on", limit.min(if is_changed() { 900 } else { 500 }), 1);
+    fail_with("violation", "goes_on", limit.min(if is_mutated_run() { 900 } else { 500 }), 1);
 }
 
 #[test]
@@ -101,7 +101,7 @@ fn differs() {
     fail("differs", 500, std::process::id());
 }
 
-/// Never ends: with the seed 1 only when it writes a bundle.
+/// Hangs. With seed 1, it hangs only when asked for a bundle.
 #[test]
 fn endless() {
     if var("LAB_SEED").unwrap() != "0x1" || var("LAB_BUNDLE").is_ok() {
@@ -125,7 +125,7 @@ fn one_bundle() {
     if var("LAB_BUNDLE").is_ok() && std::fs::File::create_new("recorded").is_err() {
         std::thread::sleep(std::time::Duration::from_secs(1000));
     }
-    report(r#""finding":{"kind":"broken_rule","breach":{"rule":"b:1"}}"#, "one_bundle", 500, 1);
+    report_failure(r#""finding":{"kind":"broken_rule","breach":{"rule":"b:1"}}"#, "one_bundle", 500, 1);
 }
 
 /// Fails with a report. When asked for a bundle, hangs while it holds the draft folder.

@@ -1,7 +1,7 @@
 //! The few messages and fields of `perfetto_trace.proto` that the export needs.
 //!
-//! This code calls what prost's macro would call. The macro would add a third to the first build of
-//! dslogs. An optional field is written as a list of at most one value, which gives the same bytes.
+//! They are encoded by hand, because prost's derive macro would lengthen the first build of dslogs
+//! by a third. An optional field is encoded as a repeated one, which gives the same bytes.
 
 use prost::encoding::{bytes, fixed64, int32, string, uint32, uint64};
 
@@ -34,7 +34,6 @@ pub(super) struct DebugAnnotation {
     pub(super) name: Option<String>,
 }
 
-/// Encodes the message `Trace`.
 pub(super) fn trace(packets: &[TracePacket]) -> Vec<u8> {
     let mut out = Vec::new();
     for packet in packets {
