@@ -8,11 +8,11 @@ use anyhow::{Context, Result};
 use printing::{escaped, escaped_name};
 use serde_json::Value;
 
-use crate::files::{self, cannot};
+use crate::files::{self, error_context};
 
 /// Returns the names (of tests or students) whose data the old text has and the new text lacks, or
 /// `None` if the old text has a different format.
-pub(crate) type FindLostData = fn(old: &str, new: &str) -> Option<Vec<String>>;
+pub(crate) type DiffFn = fn(old: &str, new: &str) -> Option<Vec<String>>;
 
 /// Writes the results of one command, which may save a file many times. Only the final contents
 /// show what is lost, so needless backups are removed on drop. After a crash, they all remain.
@@ -27,7 +27,7 @@ pub(crate) struct Writer {
 struct Backup {
     path: PathBuf,
     copy: PathBuf,
-    find_lost: FindLostData,
+    diff: DiffFn,
 }
 
 impl Writer {
@@ -35,13 +35,8 @@ impl Writer {
         Writer { write_file, keeps_backups, last_written: BTreeMap::new(), backups: Vec::new() }
     }
 
-    pub(crate) fn write(
-        &mut self,
-        path: &Path,
-        contents: Vec<u8>,
-        find_lost: FindLostData,
-    ) -> Result<()> {
-        self.back_up(path, &contents, find_lost)?;
+    pub(crate) fn write(&mut self, path: &Path, contents: Vec<u8>, diff: DiffFn) -> Result<()> {
+        self.back_up(path, &contents, diff)?;
         (self.write_file)(path, &contents)?;
         self.last_written.insert(path.to_owned(), contents);
         Ok(())
@@ -54,15 +49,15 @@ impl Writer {
             return Ok(());
         }
         self.back_up(path, &[], |_, _| None)?;
-        fs::remove_file(path).with_context(|| cannot("remove", path))
+        fs::remove_file(path).with_context(|| error_context("remove", path))
     }
 
     /// Copies a file to `FILE.~N~`, as `cp --backup=numbered` does.
-    fn back_up(&mut self, path: &Path, new: &[u8], find_lost: FindLostData) -> Result<()> {
+    fn back_up(&mut self, path: &Path, new: &[u8], diff: DiffFn) -> Result<()> {
         if !self.keeps_backups || !files::is_regular_file(path) {
             return Ok(());
         }
-        let old = fs::read(path).with_context(|| cannot("read", path))?;
+        let old = fs::read(path).with_context(|| error_context("read", path))?;
         if old.is_empty() || old == new || self.last_written.get(path) == Some(&old) {
             return Ok(());
         }
@@ -72,8 +67,8 @@ impl Writer {
             PathBuf::from(name)
         });
         let copy = names.find(|name| name.symlink_metadata().is_err()).expect("a name is free");
-        fs::copy(path, &copy).with_context(|| cannot("write", &copy))?;
-        self.backups.push(Backup { path: path.to_owned(), copy, find_lost });
+        fs::copy(path, &copy).with_context(|| error_context("write", &copy))?;
+        self.backups.push(Backup { path: path.to_owned(), copy, diff });
         Ok(())
     }
 }
@@ -82,7 +77,7 @@ impl Drop for Backup {
     fn drop(&mut self) {
         let new = reading::read_to_string(&self.path).unwrap_or_default();
         let old = reading::read_to_string(&self.copy).ok();
-        let lost = match old.and_then(|old| (self.find_lost)(&old, &new)) {
+        let lost = match old.and_then(|old| (self.diff)(&old, &new)) {
             Some(owners) if owners.is_empty() => {
                 let _ = fs::remove_file(&self.copy);
                 return;

@@ -40,7 +40,7 @@ pub(crate) fn remove_package_vars(command: &mut Command) {
 }
 
 /// Makes Cargo put all build output in `target`, overriding the user's settings.
-pub(crate) fn build_in(command: &mut Command, target: &Path) {
+pub(crate) fn set_target_dir(command: &mut Command, target: &Path) {
     command.env("CARGO_TARGET_DIR", target);
     // Cargo would treat braces in this setting as a template.
     if !target.to_string_lossy().contains(['{', '}']) {
@@ -49,7 +49,7 @@ pub(crate) fn build_in(command: &mut Command, target: &Path) {
 }
 
 /// Returns the folders that Cargo chooses for the workspace in a folder.
-pub(crate) fn folders(root: &Path) -> Result<BuildDirs> {
+pub(crate) fn build_dirs(root: &Path) -> Result<BuildDirs> {
     let mut command = command("metadata");
     command.args(["--no-deps", "--format-version", "1", "--manifest-path"]);
     parse(&output(command.arg(root.join("Cargo.toml")), false)?)

@@ -10,20 +10,19 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use handout::course::FOLDERS_OF_YEARS;
 
-use crate::files::cannot;
-use crate::runner::workspace::PLAIN_PREFIX;
-pub(crate) use cases::{Case, Cases, Fact, Occurrences, Pattern};
-pub(crate) use header::{Bug, Expectation, Filter, Kind, Label, Split};
+use crate::files::error_context;
+use crate::runner::workspace::PLAIN_SOLUTION_PREFIX;
+pub(crate) use cases::{Fact, Occurrences, Pattern, ReportCase, ReportCases};
+pub(crate) use header::{Bug, BugKind, Effect, Expectation, Switch, TestFilter};
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
 
 /// The files and folders that would give the seeded bugs away.
-pub(crate) const SPOILERS: [&str; 2] = [FOLDER, "docs/bugs.md"];
+pub(crate) const SPOILER_PATHS: [&str; 2] = [FOLDER, "docs/bugs.md"];
 
 const MAX_SUGGESTIONS: usize = 3;
 
-/// A patch of the catalogue.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Patch {
     /// Folder and file name: `raft/forgets-vote`.
@@ -41,7 +40,7 @@ impl Patch {
         let name = format!("{folder}/{}", path.file_stem().unwrap_or_default().to_string_lossy());
         let expect = Expectation::parse(&name, &text)?;
         let patch = Patch { name, path: path.to_owned(), text, expect };
-        check_files(patch.bug(), patch.text.split_once("\n\n").map_or("", |(_, diff)| diff))?;
+        check_diff_paths(patch.bug(), patch.text.split_once("\n\n").map_or("", |(_, diff)| diff))?;
         Ok(patch)
     }
 
@@ -51,7 +50,7 @@ impl Patch {
     }
 
     /// Returns the test binary and the report cases, if the header has `Facts:` lines.
-    pub(crate) fn cases(&self) -> Option<(&str, &Cases)> {
+    pub(crate) fn report_cases(&self) -> Option<(&str, &ReportCases)> {
         match &self.expect {
             Expectation::AsLabelled { tests, cases: Some(cases), .. } => {
                 Some((&tests[0].binary, cases))
@@ -64,14 +63,13 @@ impl Patch {
         self.name.split('/').next().unwrap_or_default()
     }
 
-    /// Returns the header of the patch.
     pub(crate) fn header(&self) -> &str {
         self.text.split_once("\n\n").map_or("", |(header, _)| header)
     }
 }
 
 /// Checks that a diff changes only sources: of the bug's package, or else of plain solutions.
-fn check_files(bug: Option<&Bug>, diff: &str) -> Result<()> {
+fn check_diff_paths(bug: Option<&Bug>, diff: &str) -> Result<()> {
     let files: Vec<&str> =
         diff.lines().filter_map(|line| line.strip_prefix("diff --git ")).collect();
     if files.is_empty() || !diff.starts_with("diff --git ") {
@@ -83,7 +81,7 @@ fn check_files(bug: Option<&Bug>, diff: &str) -> Result<()> {
         if bug.is_none() {
             return files.starts_with("a/course/plain/") && files.contains("/src/");
         }
-        if let Some(lab) = package.strip_prefix(PLAIN_PREFIX) {
+        if let Some(lab) = package.strip_prefix(PLAIN_SOLUTION_PREFIX) {
             return files.starts_with(&format!("a/course/plain/{lab}/src/"));
         }
         files.split_once(&sources).is_some_and(|(folder, _)| {
@@ -100,14 +98,14 @@ fn check_files(bug: Option<&Bug>, diff: &str) -> Result<()> {
 /// Reads the whole catalogue of a workspace, in the order of the names.
 pub(crate) fn read(root: &Path) -> Result<Vec<Patch>> {
     let mut patches = Vec::new();
-    for folder in entries(&root.join(FOLDER))? {
+    for folder in sorted_entries(&root.join(FOLDER))? {
         // The folder may also contain a file that explains the catalogue.
-        for path in if folder.is_dir() { entries(&folder)? } else { Vec::new() } {
+        for path in if folder.is_dir() { sorted_entries(&folder)? } else { Vec::new() } {
             if path.extension().is_none_or(|extension| extension != "patch") {
                 continue;
             }
             let text = std::fs::read_to_string(&path);
-            let text = text.with_context(|| cannot("read", &path))?;
+            let text = text.with_context(|| error_context("read", &path))?;
             let folder = folder.file_name().unwrap_or_default().to_string_lossy();
             let shown = || printing::escaped_name(path.strip_prefix(root).unwrap_or(&path));
             patches
@@ -124,9 +122,9 @@ pub(crate) fn bugs(patches: &[Patch]) -> Vec<Bug> {
     patches.iter().filter_map(Patch::bug).cloned().collect()
 }
 
-pub(crate) fn entries(folder: &Path) -> Result<Vec<PathBuf>> {
+pub(crate) fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
     let entries = std::fs::read_dir(folder).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let entries = entries.with_context(|| cannot("read", folder))?;
+    let entries = entries.with_context(|| error_context("read", folder))?;
     let mut paths: Vec<PathBuf> = entries.iter().map(std::fs::DirEntry::path).collect();
     paths.sort();
     Ok(paths)
@@ -186,8 +184,8 @@ mod tests {
     fn a_patch_has_a_header_and_changes_one_package() {
         let patch = parse(&format!("{HEADER}\n\n{DIFF}")).unwrap();
         let bug = patch.bug().unwrap();
-        assert_eq!((&*bug.name, &*bug.breaks), ("raft/forgets-vote", "Election Safety"));
-        assert_eq!((bug.kind, patch.header()), (Kind::Safety, HEADER));
+        assert_eq!((&*bug.name, &*bug.guarantee), ("raft/forgets-vote", "Election Safety"));
+        assert_eq!((bug.kind, patch.header()), (BugKind::Safety, HEADER));
         let error = |text: &str| parse(text).unwrap_err().to_string();
         assert_eq!(error(DIFF), "no empty line after the header");
         let lacks = error(&format!("{}\n\n{DIFF}", HEADER.replace("Source", "Sauce")));

@@ -23,10 +23,10 @@ pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result
         (root_and_debug_folder(original)?, root_and_debug_folder(copy)?);
     for part in ARTIFACT_FOLDERS {
         let (from, to) = (from.join(part), to.join(part));
-        copy_artifacts(&from, &to, part == "deps").with_context(|| cannot_copy(&from, &to))?;
+        copy_artifacts(&from, &to, part == "deps").with_context(|| copy_error(&from, &to))?;
     }
     relocate_build_outputs(&to.join("build"), &original, &copy)
-        .with_context(|| cannot_copy(&from, &to))
+        .with_context(|| copy_error(&from, &to))
 }
 
 fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
@@ -63,19 +63,19 @@ pub(crate) fn copy_files(root: &Path, to: &Path) -> Result<()> {
 /// Copies a file with its modification time, and creates its folder.
 pub(crate) fn copy_file(from: &Path, to: &Path) -> Result<()> {
     let parent = to.parent().expect("a file is in a folder");
-    let copied = fs::create_dir_all(parent).and_then(|()| copy(from, to));
-    copied.with_context(|| cannot_copy(from, to))
+    let copied = fs::create_dir_all(parent).and_then(|()| copy_with_mtime(from, to));
+    copied.with_context(|| copy_error(from, to))
 }
 
 /// Returns the context for a file or folder that could not be copied.
-fn cannot_copy(from: &Path, to: &Path) -> String {
+fn copy_error(from: &Path, to: &Path) -> String {
     let [from, to] = [from, to].map(printing::escaped_name);
     format!("cannot copy {from} to {to}")
 }
 
 /// Copies a file or symlink with its modification time, so that Cargo does not rebuild it. Ignores
 /// a missing file, because Git also lists files that were just deleted.
-fn copy(from: &Path, to: &Path) -> io::Result<()> {
+fn copy_with_mtime(from: &Path, to: &Path) -> io::Result<()> {
     let copied = fs::symlink_metadata(from).and_then(|data| {
         if data.is_symlink() {
             return crate::platform::symlink(fs::read_link(from)?, to);
@@ -111,7 +111,7 @@ fn copy_artifacts(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()
         if entry.file_type()?.is_dir() {
             copy_artifacts(&path, &to, only_libraries)?;
         } else if !only_libraries || is_library() {
-            copy(&path, &to)?;
+            copy_with_mtime(&path, &to)?;
         }
     }
     Ok(())

@@ -123,23 +123,23 @@ fn run(args: &Args) -> Result<(), Error> {
     let (log, bundle) = match found {
         None => (None, None),
         Some(LogSource::Log(path)) => (Some(path), None),
-        Some(LogSource::Bundle(bundle)) => (Some(bundle.log()), Some(bundle)),
+        Some(LogSource::Bundle(bundle)) => (Some(bundle.log_path()), Some(bundle)),
     };
     if let Some(format) = args.export {
         return export(args, format, bundle.as_deref());
     }
     let input = Input::open(log.as_deref(), args.follow).map_err(Error::Input)?;
     match args.command {
-        Some(index) => follow_entry(args, index, input, bundle.as_deref()),
-        None => show(args, input, bundle.as_deref()),
+        Some(index) => print_entry_history(args, index, input, bundle.as_deref()),
+        None => print_log(args, input, bundle.as_deref()),
     }
 }
 
-fn style(args: &Args) -> Style {
+fn stdout_style(args: &Args) -> Style {
     let is_terminal = io::stdout().is_terminal();
     Style {
         colour: args.uses_colour(is_terminal),
-        time: args.time,
+        shows_time: args.time,
         escape_all: is_terminal,
         width: args::page_width(),
     }
@@ -155,14 +155,14 @@ fn export(args: &Args, format: export::Format, bundle: Option<&Bundle>) -> Resul
     out.flush().map_err(Error::Output)
 }
 
-fn printer(columns: Option<Columns>, style: Style) -> Printer<impl Write> {
+fn stdout_printer(columns: Option<Columns>, style: Style) -> Printer<impl Write> {
     Printer::new(BufWriter::with_capacity(1 << 16, io::stdout().lock()), columns, style)
 }
 
 /// Prints which bundle is shown, and the failure of the run that left the bundle.
 fn print_header<W: Write>(bundle: Option<&Bundle>, printer: &mut Printer<W>) -> io::Result<()> {
     let Some(bundle) = bundle else { return Ok(()) };
-    for lines in [bundle.listing(), bundle.header()] {
+    for lines in [bundle.folder_listing(), bundle.header()] {
         lines.iter().try_for_each(|line| printer.print_note(line))?;
         printer.print_note("")?;
     }
@@ -170,29 +170,30 @@ fn print_header<W: Write>(bundle: Option<&Bundle>, printer: &mut Printer<W>) -> 
 }
 
 /// Follows one entry: `--command`.
-fn follow_entry(
+fn print_entry_history(
     args: &Args,
     index: u64,
     input: Input,
     bundle: Option<&Bundle>,
 ) -> Result<(), Error> {
-    let trace = bundle.map(Bundle::trace).transpose().map_err(Error::Input)?.flatten();
+    let trace = bundle.map(Bundle::open_trace).transpose().map_err(Error::Input)?.flatten();
     let resolution = if trace.is_some() { Resolution::Micros } else { Resolution::TenthMillis };
     let mut groups = Groups::new(index, args.group.as_deref());
-    let names = bundle.map(Bundle::names).transpose().map_err(Error::Input)?.unwrap_or_default();
+    let names =
+        bundle.map(Bundle::server_names).transpose().map_err(Error::Input)?.unwrap_or_default();
     names.iter().for_each(|(server, name)| groups.set_name(*server, name));
-    (0..bundle.map_or(0, Bundle::servers)).for_each(|server| groups.add_server(server));
+    (0..bundle.map_or(0, Bundle::server_count)).for_each(|server| groups.add_server(server));
     let mut events = EventCollector::default();
     trace.map_or(Ok(()), |trace| events.read_trace(trace)).map_err(Error::Input)?;
     let seeds = events.read_log(input, &mut groups).map_err(Error::Input)?;
     events.add_to(&mut groups);
-    let (group, timeline) = groups.choose().map_err(Error::NotFound)?;
+    let (group, timeline) = groups.select_group().map_err(Error::NotFound)?;
     let columns = Columns {
         count: timeline.servers.len().max(args.min_columns()),
-        first: timeline.servers.start,
-        margin: resolution.margin(),
+        first_server: timeline.servers.start,
+        margin: resolution.margin_width(),
     };
-    let mut printer = printer(Some(columns), style(args));
+    let mut printer = stdout_printer(Some(columns), stdout_style(args));
     let mut print = || {
         print_header(bundle, &mut printer)?;
         seeds
@@ -205,17 +206,18 @@ fn follow_entry(
 }
 
 /// Prints all lines that the filter shows, until the input ends.
-fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Error> {
-    let (style, filter) = (style(args), args.filter());
-    let columns = args.columns.map(|count| Columns { count, first: 0, margin: style.margin() });
-    let mut printer = printer(columns, style);
+fn print_log(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Error> {
+    let (style, filter) = (stdout_style(args), args.filter());
+    let columns =
+        args.columns.map(|count| Columns { count, first_server: 0, margin: style.margin_width() });
+    let mut printer = stdout_printer(columns, style);
     print_header(bundle, &mut printer).map_err(Error::Output)?;
     let hides_details = args.hides_details(io::stdout().is_terminal());
     let (mut text, mut hidden) = (Vec::new(), 0);
     let mut monitor = FilterMonitor::new(&filter);
     loop {
         // Before waiting for more lines, show the lines that were read.
-        if input.is_about_to_wait() {
+        if input.may_block() {
             printer.flush().map_err(Error::Output)?;
         }
         if !input.read_line(&mut text).map_err(Error::Input)? {
@@ -227,7 +229,7 @@ fn show(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(), Er
         }
         let plain = reading::undecorated(&text);
         let line = match Line::parse(&plain) {
-            Line::Foreign(_) => Line::Foreign(&text),
+            Line::Other(_) => Line::Other(&text),
             line => line,
         };
         monitor.observe(&line);
@@ -253,7 +255,7 @@ fn print_footer<W: Write>(
             HumanCount(hidden)
         ))?;
     }
-    if let Some(failure) = bundle.and_then(Bundle::failure) {
+    if let Some(failure) = bundle.and_then(Bundle::failure_line) {
         printer.print_failure(failure)?;
     }
     printer.flush()

@@ -66,7 +66,7 @@ use printing::escaped_name;
 
 use crate::backup::{Writer, has_added_field};
 use crate::past_runs::store;
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::lock::Lock;
 use crate::runner::logs::LogFolder;
 use crate::runner::names::{self, Years};
@@ -109,8 +109,8 @@ pub fn main() -> ExitCode {
 /// Runs `dstest TESTS...`.
 fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     let files = Outputs { json: options.json.clone(), junit: options.junit.clone() };
-    let output = options.output();
-    let _lock = Lock::take(&output)?;
+    let output = options.output_folder();
+    let _lock = Lock::acquire(&output)?;
     if options.race {
         progress::print_line(&colours.yellow(
             "--race has no effect: dstest uses no race detector, because safe Rust has no data \
@@ -119,7 +119,7 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     }
     let (manifest, is_here) = match &options.manifest_path {
         Some(manifest) => (manifest.clone(), false),
-        None => root::find().map(|root| (root.folder.join("Cargo.toml"), root.is_here))?,
+        None => root::find().map(|root| (root.folder.join("Cargo.toml"), root.contains_cwd))?,
     };
     let mut workspace = Workspace {
         manifest,
@@ -133,15 +133,16 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     let years = Years::new(metadata.year(), options.year);
     let is_release = |count| options.is_release(count);
     let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
-    let tests = without_ignored(options, years, names::search(&options.tests, years, &tests)?)?;
-    files.check()?;
+    let tests =
+        without_ignored(options, years, names::select_fuzzy(&options.tests, years, &tests)?)?;
+    files.check_writable()?;
     let stop = StopFlag::on_signals()?;
     let mut runner = Runner::new(options.clock(), options.timeout(), stop.clone())
         .context("cannot create a temporary folder")?;
-    runner.has_processes = options.processes;
+    runner.servers_as_processes = options.processes;
     let variable = |name: &str| std::env::var(name).ok();
     let manifest = (!is_here).then_some(&workspace.manifest);
-    let replay = replay::Command::new(options.clock(), &workspace, manifest, variable)
+    let replay = replay::CommandBuilder::new(options.clock(), &workspace, manifest, variable)
         .with_processes(options.processes);
     print_batch_header(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, LogFolder::new(output), colours);
@@ -175,7 +176,6 @@ fn without_ignored(options: &Options, years: Years, tests: Vec<Test>) -> Result<
     Ok(kept)
 }
 
-/// Returns the first seed of each test.
 fn first_seeds(options: &Options, tests: &[Test]) -> Vec<u64> {
     // `RandomState` has random keys, so the hash of an empty input is a random number.
     let random = || RandomState::new().build_hasher().finish();
@@ -186,22 +186,22 @@ fn print_batch_header(options: &Options, tests: &[Test]) {
     let shard = options.shard.map(|shard| format!(", shard {}/{}", shard.index, shard.count));
     printing::error_line!(
         "{} x {}{}, {}, {}",
-        counted(tests.len() as u64, "test"),
-        counted(options.iter, "run"),
+        pluralize(tests.len() as u64, "test"),
+        pluralize(options.iter, "run"),
         shard.unwrap_or_default(),
         describe_clocks(options, tests),
-        counted(options.workers(), "worker"),
+        pluralize(options.workers(), "worker"),
     );
 }
 
 /// Describes the tests' clock and kind of servers, as far as they are known before the run.
 fn describe_clocks(options: &Options, tests: &[Test]) -> String {
-    let always_real = tests.iter().filter(|test| names::is_always_real(test)).count();
+    let always_real = tests.iter().filter(|test| names::needs_real_clock(test)).count();
     match options.clock() {
         Clock::Real if options.processes => "real clock, servers as processes".to_owned(),
         Clock::Virtual if always_real == 0 => "virtual clock".to_owned(),
         Clock::Virtual if always_real < tests.len() => {
-            format!("virtual clock, but real for {}", counted(always_real as u64, "test"))
+            format!("virtual clock, but real for {}", pluralize(always_real as u64, "test"))
         }
         _ => "real clock".to_owned(),
     }
@@ -219,7 +219,7 @@ fn merge(paths: &[PathBuf], files: &Outputs, coverage: bool, colours: Colours) -
             Some(joined) => {
                 let duplicates = joined.merge(results).with_context(name)?;
                 if duplicates > 0 {
-                    let runs = counted(duplicates, "run");
+                    let runs = pluralize(duplicates, "run");
                     let note = format!("an earlier file also has {runs} of it; each counts once");
                     printing::error_line!("{}: {note}", name());
                 }
@@ -239,7 +239,7 @@ fn print_results(results: &Results, timing: bool, coverage: bool, colours: Colou
         progress::print_line(&coverage::format_tables(&results.tests));
     }
     progress::print_line(&table::summary(results));
-    for group in table::groups(results, colours) {
+    for group in table::format_failure_groups(results, colours) {
         progress::print_line(&format!("\n{group}"));
     }
 }
@@ -264,7 +264,7 @@ struct Outputs {
 }
 
 impl Outputs {
-    fn check(&self) -> Result<()> {
+    fn check_writable(&self) -> Result<()> {
         files::check_writable(self.json.as_deref())?;
         files::check_writable(self.junit.as_deref())
     }
@@ -275,17 +275,17 @@ impl Outputs {
         let json = self
             .json
             .as_ref()
-            .map(|path| writer.write(path, results.to_json().into(), lost_in_json));
+            .map(|path| writer.write(path, results.to_json().into(), tests_lost_from_json));
         let junit = self
             .junit
             .as_ref()
-            .map(|path| writer.write(path, junit::to_xml(results).into(), lost_in_junit));
+            .map(|path| writer.write(path, junit::to_xml(results).into(), tests_lost_from_junit));
         json.into_iter().chain(junit).collect()
     }
 }
 
 /// Returns the tests that have fewer runs now, or `None` if the old file has unknown fields.
-fn lost_in_json(old: &str, new: &str) -> Option<Vec<String>> {
+fn tests_lost_from_json(old: &str, new: &str) -> Option<Vec<String>> {
     let before = Results::parse(old).ok()?;
     let after = Results::parse(new).ok()?;
     let known = serde_json::from_str(&before.to_json()).ok()?;
@@ -296,14 +296,14 @@ fn lost_in_json(old: &str, new: &str) -> Option<Vec<String>> {
     for was in &before.tests {
         let now = after.tests.iter().find(|it| it.package == was.package && it.test == was.test);
         if now.map_or(0, |now| now.runs) < was.runs {
-            lost.push(before.label(was));
+            lost.push(before.display_name(was));
         }
     }
     Some(lost)
 }
 
 /// Returns the tests that only the old file has.
-fn lost_in_junit(old: &str, new: &str) -> Option<Vec<String>> {
+fn tests_lost_from_junit(old: &str, new: &str) -> Option<Vec<String>> {
     let mut lost = Vec::new();
     for case in old.split("<testcase name=\"").skip(1) {
         let (test, _) = case.split_once(" time=")?;

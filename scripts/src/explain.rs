@@ -48,7 +48,7 @@ const SHRINK_PHASE_ENDS: [f64; 3] = [0.15, 0.35, 0.7];
 const BISECT_PHASE_END: f64 = 0.92;
 
 /// The search prints an interim report when the number of RPCs has dropped by this factor.
-const INTERIM_REPORT_FACTOR: u64 = 4;
+const INTERIM_REPORT_RPC_RATIO: u64 = 4;
 
 /// The first report may take this many times as long as its run, even past the deadline.
 const FIRST_REPORT_TIME_FACTOR: u32 = 30;
@@ -56,7 +56,6 @@ const FIRST_REPORT_TIME_FACTOR: u32 = 30;
 /// The time to write the last bundle and its page, after the run has ended.
 const BUNDLE_WRITE_TIME: Duration = Duration::from_millis(300);
 
-/// Runs the command.
 pub(crate) fn run(options: &Explain) -> Result<()> {
     if std::env::var("LAB_CLOCK").is_ok_and(|clock| clock == "real") {
         bail!("a run in real time cannot be repeated: unset LAB_CLOCK");
@@ -71,16 +70,16 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     let written = names::select(names, years, &packages::scan_tests(&metadata.labs()));
     reject_ambiguous(&options.test, &written.unwrap_or_default())?;
     let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
-    let named = names::search(names, years, &all)?;
+    let named = names::select_fuzzy(names, years, &all)?;
     reject_ambiguous(&options.test, &named)?;
     files::check_writable(options.json.as_deref())?;
-    let manifest = (!root.is_here).then_some(&workspace.manifest);
+    let manifest = (!root.contains_cwd).then_some(&workspace.manifest);
     // The search sets its own edits.
-    let replay = replay::Command::new(Clock::Virtual, &workspace, manifest, |name| {
+    let replay = replay::CommandBuilder::new(Clock::Virtual, &workspace, manifest, |name| {
         if name == "LAB_EDITS" { None } else { std::env::var(name).ok() }
     });
 
-    let Explanation { text, figures } = explain(options, &named, &all, years, &replay)?;
+    let Explanation { text, json: figures } = explain(options, &named, &all, years, &replay)?;
     files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
     stdout::print(printing::escaped_lines(&text).as_bytes())
 }
@@ -101,7 +100,7 @@ pub(crate) struct Explanation {
     /// The text for the terminal.
     pub(crate) text: String,
     /// The contents of the `--json` file.
-    pub(crate) figures: Value,
+    pub(crate) json: Value,
 }
 
 /// Explains a failure of one of the tests `named`, and writes the bundle. The search also uses
@@ -111,12 +110,12 @@ pub(crate) fn explain(
     named: &[Test],
     all: &[Test],
     years: Years,
-    replay: &replay::Command,
+    replay: &replay::CommandBuilder,
 ) -> Result<Explanation> {
     let end = Instant::now() + Duration::from_secs(options.seconds);
     let mut trials = Trials::new(end)?;
     let original = search::find_failure(&trials, named, options.seed, end)?;
-    let end_of_first = end.max(Instant::now() + FIRST_REPORT_TIME_FACTOR * original.wall);
+    let end_of_first = end.max(Instant::now() + FIRST_REPORT_TIME_FACTOR * original.wall_time);
     let package = &original.spec.test.package;
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
     let record = |run, scope| RecordedRun::record(run, &options.output, scope, end);
@@ -134,30 +133,35 @@ pub(crate) fn explain(
     };
     if is_systematic {
         recorded.persist(&options.output)?;
-        return Ok(explanation(&original, &recorded, trials.finish(), replay));
+        return Ok(build_explanation(&original, &recorded, trials.finish(), replay));
     }
     // A full bundle takes about twice as long as the trace summary alone.
     let begin = Instant::now();
-    let time = end.saturating_duration_since(begin + 2 * recorded.run.wall + BUNDLE_WRITE_TIME);
+    let time =
+        end.saturating_duration_since(begin + 2 * recorded.run.wall_time + BUNDLE_WRITE_TIME);
     trials.set_time_limits(&original, begin + time);
     let mut best = original.clone();
     let show = |recorded: &RecordedRun| {
-        let text =
-            format!("so far: {}\n{}\n", RecordedRun::describe_size(&recorded.run), recorded.text());
+        let text = format!(
+            "so far: {}\n{}\n",
+            RecordedRun::describe_size(&recorded.run),
+            recorded.format_steps()
+        );
         trials.progress.suspend(|| printing::to_stderr(text));
     };
     show(&recorded);
     for share in SHRINK_PHASE_ENDS {
-        if INTERIM_REPORT_FACTOR * best.rpcs < recorded.run.rpcs && !trials.progress.is_hidden() {
+        if INTERIM_REPORT_RPC_RATIO * best.rpcs < recorded.run.rpcs && !trials.progress.is_hidden()
+        {
             recorded =
                 record(best.clone(), BundleScope::Summary)?.inspect(show).unwrap_or(recorded);
         }
         best = search::shrink(&trials, &best, &others, begin + time.mul_f64(share));
     }
     let interval = search::bisect(&trials, &best, begin + time.mul_f64(BISECT_PHASE_END));
-    let risks = search::measure_risks(&trials, &best, &interval, begin + time);
+    let risks = search::measure_failure_rates(&trials, &best, &interval, begin + time);
     let share = best.rpcs as f64 / recorded.run.rpcs.max(1) as f64;
-    let has_time = Instant::now() + recorded.run.wall.mul_f64(2.0 * share) < end;
+    let has_time = Instant::now() + recorded.run.wall_time.mul_f64(2.0 * share) < end;
     if has_time || best.hash != recorded.run.hash {
         let scope = if has_time { BundleScope::Full } else { BundleScope::Summary };
         recorded = record(best.clone(), scope)?.unwrap_or(recorded);
@@ -166,14 +170,14 @@ pub(crate) fn explain(
     if best.hash == recorded.run.hash {
         recorded.add_analysis(interval, risks)?;
     }
-    Ok(explanation(&original, &recorded, trials.finish(), replay))
+    Ok(build_explanation(&original, &recorded, trials.finish(), replay))
 }
 
-fn explanation(
+fn build_explanation(
     original: &FailedRun<'_>,
     recorded: &RecordedRun<'_>,
     count: u64,
-    replay: &replay::Command,
+    replay: &replay::CommandBuilder,
 ) -> Explanation {
     let shortest = &recorded.run;
     let mut original_replay = replay.for_run(original.spec.test, original.spec.seed);
@@ -182,7 +186,7 @@ fn explanation(
     shortest_replay.set("LAB_EDITS", &shortest.spec.replay_edits(&shortest.hash));
     let replays = [original_replay.line(), shortest_replay.line()];
     let figures = |found: &FailedRun, replay: &str| {
-        let FailedRun { rpcs, faults, time, .. } = found;
+        let FailedRun { rpcs, faults, virtual_time: time, .. } = found;
         let (test, virtual_s) = (&found.spec.test.path, time.as_secs_f64());
         json!({"test": test, "rpcs": rpcs, "faults": faults, "virtual_s": virtual_s, "replay": replay})
     };
@@ -200,8 +204,8 @@ fn explanation(
          the original:\n    {original_replay}\n{}",
         RecordedRun::describe_size(original),
         RecordedRun::describe_size(shortest),
-        recorded.text(),
-        recorded.describe_page()
+        recorded.format_steps(),
+        recorded.timeline_hint()
     );
-    Explanation { text, figures }
+    Explanation { text, json: figures }
 }

@@ -9,7 +9,7 @@ use printing::escaped_name;
 pub(crate) fn check_writable(path: Option<&Path>) -> Result<()> {
     let Some(path) = path else { return Ok(()) };
     let opened = std::fs::OpenOptions::new().create(true).append(true).open(path);
-    opened.map(drop).with_context(|| unwritable(path))
+    opened.map(drop).with_context(|| write_error(path))
 }
 
 /// Returns whether a path is a regular file, unlike a pipe or `/dev/stdout`.
@@ -25,15 +25,15 @@ pub(crate) fn write(path: Option<&Path>, text: impl FnOnce() -> String) -> Resul
 
 /// Writes a file in place.
 pub(crate) fn write_bytes(path: &Path, contents: &[u8]) -> Result<()> {
-    std::fs::write(path, contents).with_context(|| unwritable(path))
+    std::fs::write(path, contents).with_context(|| write_error(path))
 }
 
 /// Returns the context for an error of an action on a path: `cannot read a.txt`.
-pub(crate) fn cannot(action: &str, path: &Path) -> String {
+pub(crate) fn error_context(action: &str, path: &Path) -> String {
     format!("cannot {action} {}", escaped_name(path))
 }
 
 /// Returns the error context for an output file that cannot be written.
-pub(crate) fn unwritable(path: &Path) -> String {
+pub(crate) fn write_error(path: &Path) -> String {
     format!("{} cannot be written", escaped_name(path))
 }

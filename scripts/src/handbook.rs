@@ -97,7 +97,7 @@ pub fn main() -> ExitCode {
 fn run(options: &Options) -> Result<usize> {
     crate::platform::require_unix("handbook")?;
     let root = crate::root::find()?.folder;
-    if !crate::root::is_kit(&root) {
+    if !crate::root::is_repo_root(&root) {
         let root = printing::escaped_name(&root);
         bail!("{root} has no handbook with solutions: run this in the repository");
     }

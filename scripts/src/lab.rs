@@ -91,7 +91,7 @@ fn run(command: Subcommands) -> Result<Exit> {
 #[cfg(not(feature = "grade"))]
 fn exec_full_lab() -> Result<()> {
     let mut command = crate::cargo::command("run");
-    command.arg("--manifest-path").arg(crate::root::kit()?.join("Cargo.toml"));
+    command.arg("--manifest-path").arg(crate::root::repo_root()?.join("Cargo.toml"));
     command.args(["-p", "scripts", "--no-default-features", "--features", "grade"]);
     command.args(["--bin", "lab-full", "--"]).args(std::env::args_os().skip(1));
     cluster::exec(&mut command)

@@ -11,11 +11,11 @@ use record::batch::{self, Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
 
 use crate::cargo::BuildDirs;
-use crate::runner::names::is_always_real;
+use crate::runner::names::needs_real_clock;
 use crate::runner::workspace::Test;
 
 /// The number of runs that confirm a fix in real time, where each run takes seconds.
-pub(crate) const REAL_TIME_RUNS: u64 = 3;
+pub(crate) const REAL_TIME_RUNS_FOR_FIX: u64 = 3;
 
 /// The totals of a test's runs with the current code, or else with the most recently tested code.
 #[derive(Debug, Default)]
@@ -24,7 +24,7 @@ pub(crate) struct TestHistory {
     pub(crate) name: String,
     pub(crate) runs: u64,
     pub(crate) failed: u64,
-    pub(crate) unknown: u64,
+    pub(crate) undecided_checks: u64,
     /// The mean duration of a run in virtual seconds.
     pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
@@ -69,7 +69,7 @@ pub(crate) fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
     for file in files.map(|file| file.path()).filter(|file| file.is_file()) {
         batches.extend(batch::load(&file));
     }
-    let is_own = |stored: &Path| is_workspace(stored, root, &folders.target_directory);
+    let is_own = |stored: &Path| is_same_workspace(stored, root, &folders.target_directory);
     batches.retain(|batch| batch.workspace.as_deref().is_none_or(is_own));
     batches.retain(|batch| batch.failed <= batch.runs);
     batches.sort_by_key(|batch| batch.began);
@@ -78,7 +78,7 @@ pub(crate) fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
 
 /// Returns whether a path stored in `target` refers to the workspace at `root`. Workspaces can
 /// share a target folder, and renaming a workspace moves its target folder too.
-pub(crate) fn is_workspace(stored: &Path, root: &Path, target: &Path) -> bool {
+pub(crate) fn is_same_workspace(stored: &Path, root: &Path, target: &Path) -> bool {
     let real = |folder: &Path| folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
     real(stored) == real(root) || !stored.exists() && real(target).starts_with(real(root))
 }
@@ -134,7 +134,6 @@ impl TestHistory {
         history
     }
 
-    /// Returns whether the test has run, and has passed all these runs.
     pub(crate) fn has_passed(&self) -> bool {
         self.runs > 0 && self.failed == 0
     }
@@ -152,7 +151,7 @@ impl TestHistory {
     fn add(&mut self, batch: &Batch) {
         self.runs = self.runs.saturating_add(batch.runs);
         self.failed = self.failed.saturating_add(batch.failed);
-        self.unknown = self.unknown.saturating_add(batch.unknown);
+        self.undecided_checks = self.undecided_checks.saturating_add(batch.unknown);
         let share = batch.runs as f64 / self.runs as f64;
         self.virtual_s += (batch.virtual_s.mean - self.virtual_s) * share;
         self.rpcs += (batch.rpcs.mean - self.rpcs) * share;
@@ -166,8 +165,8 @@ fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
     let mut open = Vec::new();
     for (at, batch) in batches.iter().enumerate() {
         let mut seeds = batch.seeds_for_fix();
-        if seeds > 0 && is_always_real(&Test::new(&batch.package, &batch.test)) {
-            seeds = REAL_TIME_RUNS;
+        if seeds > 0 && needs_real_clock(&Test::new(&batch.package, &batch.test)) {
+            seeds = REAL_TIME_RUNS_FOR_FIX;
             may_share = false;
         }
         if seeds > 0 && !batches[at..].iter().any(|later| later.outruns(batch, seeds)) {
@@ -185,7 +184,7 @@ fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
 mod tests {
     use super::*;
 
-    pub(super) fn code(version: u8) -> Code {
+    pub(super) fn code_version(version: u8) -> Code {
         serde_json::from_value(serde_json::json!({"raft": version.to_string()})).unwrap()
     }
 
@@ -197,12 +196,12 @@ mod tests {
             let failure = Failure::new(0x2a, "", None, String::new(), Default::default());
             let mut new =
                 example_batch("raft", "x_2A", SystemTime::now(), runs, fails.then_some(failure));
-            new.code = Some(code(version));
+            new.code = Some(code_version(version));
             new.workspace = Some("/labs".into());
             batch::save(&file, vec![new], &|_| true, None).unwrap();
         }
         TestHistory::new(String::new(), &batch::load(&file), |batch| {
-            batch.code == Some(code(present))
+            batch.code == Some(code_version(present))
         })
     }
 
@@ -260,7 +259,7 @@ mod tests {
         {
             let failure = Failure::new(1, "", None, String::new(), Default::default());
             let mut batch = example_batch("mapreduce", test, SystemTime::now(), 1, Some(failure));
-            batch.code = Some(code(1));
+            batch.code = Some(code_version(1));
             assert_eq!(open_failure(&[&batch]).map(|it| it.seeds), Some(seeds), "{test}");
         }
     }
@@ -275,7 +274,7 @@ mod tests {
         let build_directory = Some(build.path().to_owned());
         let folders = BuildDirs { target_directory: "none".into(), build_directory };
         let history = TestHistory::new(String::new(), &read("/labs".as_ref(), &folders), |_| true);
-        let TestHistory { runs, failed, unknown, virtual_s, rpcs, .. } = history;
+        let TestHistory { runs, failed, undecided_checks: unknown, virtual_s, rpcs, .. } = history;
         assert_eq!((runs, failed, unknown, virtual_s, rpcs), (4, 1, 1, 2.5, 50.0));
         assert_eq!(history.failure.unwrap().headline(), "no leader (at a.rs:1:2)");
         assert!(read("/other".as_ref(), &folders).is_empty());

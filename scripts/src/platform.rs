@@ -25,16 +25,16 @@ pub(crate) use windows::*;
 pub(crate) struct ResourceUsage {
     /// The number of processes.
     pub(crate) processes: usize,
-    pub(crate) memory: u64,
-    pub(crate) cpu: Duration,
+    pub(crate) memory_bytes: u64,
+    pub(crate) cpu_time: Duration,
 }
 
 /// Why the OS killed a process.
 #[derive(Debug)]
 #[cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has a sandbox"))]
 pub(crate) enum KillReason {
-    Cpu,
-    Files,
+    CpuLimit,
+    FileSizeLimit,
     /// None of the process's own limits.
     System,
 }
@@ -45,12 +45,12 @@ pub(crate) fn require_unix(program: &str) -> Result<()> {
 }
 
 /// Returns an error if this OS cannot enforce the sandbox's limits.
-pub(crate) fn require_limits() -> Result<()> {
+pub(crate) fn require_sandbox_support() -> Result<()> {
     let line = "lab grade needs Linux to limit a submission: use WSL or a virtual machine";
     if cfg!(target_os = "linux") { Ok(()) } else { bail!(line) }
 }
 
-/// Stubs of the sandbox's functions. [`require_limits`] makes them unreachable.
+/// Stubs of the sandbox's functions. [`require_sandbox_support`] makes them unreachable.
 #[cfg(not(target_os = "linux"))]
 mod sandbox_stubs {
     use std::process::{Command, ExitStatus};

@@ -3,6 +3,6 @@
 use indicatif::HumanCount;
 
 /// Returns a number of things: `1 run`, `28,000 runs`.
-pub(crate) fn counted(number: u64, thing: &str) -> String {
+pub(crate) fn pluralize(number: u64, thing: &str) -> String {
     format!("{} {thing}{}", HumanCount(number), if number == 1 { "" } else { "s" })
 }

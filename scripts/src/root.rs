@@ -23,7 +23,7 @@ pub(crate) const STUDENT_WORKSPACE_ERROR: &str = "this workspace is for students
 pub(crate) struct Root {
     pub(crate) folder: PathBuf,
     /// Whether `cargo test` in the current folder uses this workspace too.
-    pub(crate) is_here: bool,
+    pub(crate) contains_cwd: bool,
 }
 
 /// Returns the workspace and prints its path, unless the user ran a launcher or a Cargo alias from
@@ -33,28 +33,31 @@ pub(crate) fn find() -> Result<Root> {
     let Some(folder) = launcher_root() else {
         let folder = here?;
         let is_own = Path::new(env!("CARGO_MANIFEST_DIR")).parent() == Some(&folder);
-        return Ok(Root { folder: if is_own { folder } else { announce(folder) }, is_here: true });
+        return Ok(Root {
+            folder: if is_own { folder } else { print_root(folder) },
+            contains_cwd: true,
+        });
     };
     let is_here = here.is_ok_and(|here| here == folder);
-    Ok(Root { folder: if is_here { folder } else { announce(folder) }, is_here })
+    Ok(Root { folder: if is_here { folder } else { print_root(folder) }, contains_cwd: is_here })
 }
 
 /// Returns the repository with the skeletons, which the grader needs. An instructor may
 /// grade from any folder, so an installed program falls back on the repository from which it
 /// was built.
-pub(crate) fn kit() -> Result<PathBuf> {
+pub(crate) fn repo_root() -> Result<PathBuf> {
     let is_elsewhere =
-        launcher_root().is_none() && !enclosing_root().is_ok_and(|here| is_kit(&here));
+        launcher_root().is_none() && !enclosing_root().is_ok_and(|here| is_repo_root(&here));
     let folder =
-        if is_elsewhere { announce(handout::kit().map_err(Error::msg)?) } else { find()?.folder };
-    if !is_kit(&folder) {
+        if is_elsewhere { print_root(handout::kit().map_err(Error::msg)?) } else { find()?.folder };
+    if !is_repo_root(&folder) {
         bail!(STUDENT_WORKSPACE_ERROR);
     }
     Ok(folder)
 }
 
 /// Returns whether a workspace is the repository, and not a student's workspace.
-pub(crate) fn is_kit(folder: &Path) -> bool {
+pub(crate) fn is_repo_root(folder: &Path) -> bool {
     folder.join("course/starter").is_dir()
 }
 
@@ -72,7 +75,7 @@ fn enclosing_root() -> Result<PathBuf> {
     Ok(manifest.parent().expect("a file is in a folder").to_owned())
 }
 
-fn announce(folder: PathBuf) -> PathBuf {
+fn print_root(folder: PathBuf) -> PathBuf {
     printing::error_line!("workspace: {}", printing::escaped_name(&folder));
     folder
 }

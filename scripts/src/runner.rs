@@ -54,7 +54,7 @@ use tempfile::TempDir;
 
 use process::{ExitInfo, Process};
 pub(crate) use record::line::{Clock, Failure};
-use sandbox::{Capture, Sandbox};
+use sandbox::{OutputCapture, Sandbox};
 pub(crate) use seeds::Seeds;
 use stop::StopFlag;
 use verdicts::FinishedProcess;
@@ -77,15 +77,15 @@ pub(crate) struct Runner {
     /// The time limit for a run, on the wall clock.
     pub(crate) timeout: Option<Duration>,
     /// The time at which every process is stopped, without a verdict.
-    pub(crate) end: Option<Instant>,
+    pub(crate) deadline: Option<Instant>,
     /// The time limit for a run in virtual seconds. `None` keeps the user's `LAB_LIMIT`.
-    pub(crate) virtual_limit: Option<u64>,
+    pub(crate) virtual_limit_secs: Option<u64>,
     /// Whether failure reports include a trace summary, which costs time.
-    pub(crate) has_summaries: bool,
+    pub(crate) summarizes_traces: bool,
     /// Whether the tests may check invariants on server state. They never do in a sandbox.
-    pub(crate) has_views: bool,
+    pub(crate) checks_state: bool,
     /// Whether each server is a process. This needs the real clock.
-    pub(crate) has_processes: bool,
+    pub(crate) servers_as_processes: bool,
     pub(crate) sandbox: Option<Sandbox>,
     pub(crate) stop: StopFlag,
     /// The folder for reports and output of running processes.
@@ -96,7 +96,7 @@ pub(crate) struct Runner {
 
 /// The purpose of a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Purpose<'a> {
+pub(crate) enum RunMode<'a> {
     /// Find out whether runs pass.
     Batch,
     /// Find out whether runs pass, with debug lines at this level of `VERBOSE`.
@@ -111,7 +111,6 @@ pub(crate) enum Purpose<'a> {
     CargoTest(&'a Path),
 }
 
-/// One run.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Run {
     pub(crate) seed: u64,
@@ -119,7 +118,7 @@ pub(crate) struct Run {
     /// reported it. In real time it is the time on the wall clock.
     pub(crate) seconds: Option<f64>,
     /// The tester's measurements, if the tester reported the run.
-    pub(crate) measured: Option<Metrics>,
+    pub(crate) metrics: Option<Metrics>,
     pub(crate) failure: Option<Failure>,
 }
 
@@ -129,18 +128,18 @@ pub(crate) struct Metrics {
     /// The clock of the run, if the tester has reported it.
     pub(crate) clock: Option<Clock>,
     /// The run's duration on its own clock, virtual or real.
-    pub(crate) lab_seconds: f64,
+    pub(crate) clock_seconds: f64,
     /// The number of servers.
     pub(crate) peers: usize,
     /// Requests sent.
     pub(crate) rpcs: u64,
     /// The number of injected server faults.
     pub(crate) faults: u64,
-    pub(crate) unknown: u64,
+    pub(crate) undecided_checks: u64,
     /// The hash of the trace.
     pub(crate) hash: String,
     /// The run's faults from systematic fault injection, as a value of `LAB_EDITS`.
-    pub(crate) edits: Option<String>,
+    pub(crate) injected_faults: Option<String>,
     /// Which faults and situations have happened.
     pub(crate) coverage: Coverage<bool>,
 }
@@ -162,15 +161,15 @@ pub(crate) struct Outcome {
     /// Whether all runs have passed, each with one line in the report. Only such a test can make
     /// many runs in one process. Others call the tester twice or never, or expect it to panic.
     pub(crate) is_batchable: bool,
-    pub(crate) ended: ExitInfo,
-    /// The file with the output of the process. [`Outcome::discard`] removes it.
+    pub(crate) exit: ExitInfo,
+    /// The file with the output of the process. [`Outcome::remove_output`] removes it.
     pub(crate) output: PathBuf,
     /// Whether code in a sandbox has changed the report, which only the tester may write.
-    pub(crate) is_forged: bool,
+    pub(crate) is_report_forged: bool,
 }
 
 impl Outcome {
-    pub(crate) fn discard(&self) {
+    pub(crate) fn remove_output(&self) {
         // An error is harmless, because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&self.output);
     }
@@ -178,18 +177,18 @@ impl Outcome {
 
 impl Run {
     /// Returns whether the tester reported that the run used the real clock.
-    pub(crate) fn was_real(&self) -> bool {
-        self.measured.as_ref().is_some_and(|measured| measured.clock == Some(Clock::Real))
+    pub(crate) fn used_real_clock(&self) -> bool {
+        self.metrics.as_ref().is_some_and(|metrics| metrics.clock == Some(Clock::Real))
     }
 }
 
 /// Why the wait for a process ended.
 #[derive(Debug, PartialEq, Eq)]
 enum ExitCause {
-    Ended,
+    Exited,
     TimedOut(Duration),
     /// The process has exceeded this limit of the sandbox.
-    Exceeded(String),
+    LimitExceeded(String),
     Stopped,
 }
 
@@ -200,11 +199,11 @@ impl Runner {
         Ok(Runner {
             clock,
             timeout,
-            end: None,
-            virtual_limit: None,
-            has_summaries: true,
-            has_views: true,
-            has_processes: false,
+            deadline: None,
+            virtual_limit_secs: None,
+            summarizes_traces: true,
+            checks_state: true,
+            servers_as_processes: false,
             sandbox: None,
             stop,
             scratch,
@@ -217,7 +216,7 @@ impl Runner {
         &self,
         test: &Test,
         seeds: Seeds,
-        purpose: Purpose<'_>,
+        purpose: RunMode<'_>,
     ) -> io::Result<Outcome> {
         let number = self.process_count.fetch_add(1, Ordering::Relaxed);
         let report = self.scratch.path().join(format!("{number}.json"));
@@ -227,7 +226,7 @@ impl Runner {
         if let Some(sandbox) = &self.sandbox {
             key = Some(line::create_with_key(&report)?);
             command = sandbox.with_writable(&report)?.wrap(&command);
-            capture = Some(Capture::attach(&mut command)?);
+            capture = Some(OutputCapture::attach(&mut command)?);
         } else {
             let file = File::create(&output)?;
             command.stdout(file.try_clone()?).stderr(file);
@@ -235,14 +234,14 @@ impl Runner {
         let process = Process::start(command.stdin(Stdio::null()))?;
         drop(command);
         let mut cause = self.supervise(&process, &report, seeds.count, purpose);
-        let mut ended = process.end();
-        if let Purpose::Replay(_, bundles) | Purpose::CargoTest(bundles) = purpose {
+        let mut exit = process.kill_and_reap();
+        if let RunMode::Replay(_, bundles) | RunMode::CargoTest(bundles) = purpose {
             record::draft::remove_abandoned(bundles);
         }
         if let Some((sandbox, capture)) = self.sandbox.as_ref().zip(capture) {
-            ended.status = sandbox.status(ended.status);
-            if cause == ExitCause::Ended {
-                cause = sandbox.kill_reason(ended.status).map_or(cause, ExitCause::Exceeded);
+            exit.status = sandbox.inner_status(exit.status);
+            if cause == ExitCause::Exited {
+                cause = sandbox.kill_reason(exit.status).map_or(cause, ExitCause::LimitExceeded);
             }
             std::fs::write(&output, capture.finish())?;
         }
@@ -250,37 +249,37 @@ impl Runner {
         // Remove the report, because nothing reads it again. An error is harmless,
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
-        let is_forged = key.is_some() && lines.iter().any(Result::is_err);
+        let is_report_forged = key.is_some() && lines.iter().any(Result::is_err);
         let end = logs::read_tail(&output, OUTPUT_TAIL_BYTES).unwrap_or_default();
         let text = String::from_utf8_lossy(&end);
-        let finished = FinishedProcess { runner: self, test, seeds, cause, ended, output: &text };
+        let finished = FinishedProcess { runner: self, test, seeds, cause, exit, output: &text };
         let (runs, is_batchable) = finished.runs(lines);
-        Ok(Outcome { runs, is_batchable, ended, output, is_forged })
+        Ok(Outcome { runs, is_batchable, exit, output, is_report_forged })
     }
 
     /// Builds the test's command, with Cargo's and the tester's environment variables.
-    fn command(&self, test: &Test, seeds: Seeds, purpose: Purpose<'_>, report: &Path) -> Command {
+    fn command(&self, test: &Test, seeds: Seeds, purpose: RunMode<'_>, report: &Path) -> Command {
         let mut command = Command::new(&*test.binary);
         command.args(test.arguments()).current_dir(&test.folder);
-        command.envs(test.variables.iter().cloned());
+        command.envs(test.env_vars.iter().cloned());
         command.env("CARGO_PKG_NAME", &test.package).env("CARGO_MANIFEST_DIR", &*test.folder);
         // A killed test leaves its temporary files behind. They are in this folder, which
         // is removed at the end.
         command.env(crate::platform::TEMP_VARIABLE, self.scratch.path());
         match purpose {
-            Purpose::CargoTest(folder) => {
+            RunMode::CargoTest(folder) => {
                 if std::env::var_os("LAB_BUNDLE").is_none() {
                     command.env("LAB_BUNDLE", folder);
                 }
                 return command;
             }
-            Purpose::Batch => command.env_remove("VERBOSE").env_remove("RUST_LOG"),
+            RunMode::Batch => command.env_remove("VERBOSE").env_remove("RUST_LOG"),
             // A backtrace takes ten times as long as a short run.
-            Purpose::Edited(edits, _) => {
+            RunMode::Edited(edits, _) => {
                 command.env_remove("VERBOSE").env_remove("RUST_LOG");
                 command.env_remove("RUST_BACKTRACE").env("LAB_EDITS", edits)
             }
-            Purpose::Verbose(level) | Purpose::Replay(level, _) => {
+            RunMode::Verbose(level) | RunMode::Replay(level, _) => {
                 command.args((test.harness == Harness::Libtest).then_some("--nocapture"));
                 command.env("VERBOSE", level.to_string())
             }
@@ -288,14 +287,14 @@ impl Runner {
         command.env("LAB_REPORT", report).env_remove("LAB_RECORD");
         command.env_remove("LAB_GREP").env_remove("LAB_GREP_ALL").env_remove("LAB_TIME");
         command.env("LAB_CLOCK", self.clock.name());
-        command.envs((self.sandbox.is_some() || !self.has_views).then_some(NO_STATE_CHECKS));
-        command.envs((!self.has_summaries).then_some(("LAB_STORY", "0")));
-        command.envs(self.has_processes.then_some(("LAB_SERVERS", "processes")));
+        command.envs((self.sandbox.is_some() || !self.checks_state).then_some(NO_STATE_CHECKS));
+        command.envs((!self.summarizes_traces).then_some(("LAB_STORY", "0")));
+        command.envs(self.servers_as_processes.then_some(("LAB_SERVERS", "processes")));
         command.env("LAB_SEED", format!("{:#x}", seeds.start));
         command.env("LAB_RUNS", seeds.count.to_string());
-        command.envs(self.virtual_limit.map(|limit| ("LAB_LIMIT", limit.to_string())));
+        command.envs(self.virtual_limit_secs.map(|limit| ("LAB_LIMIT", limit.to_string())));
         match (purpose, self.clock) {
-            (Purpose::Replay(_, folder) | Purpose::Edited(_, Some(folder)), _) => {
+            (RunMode::Replay(_, folder) | RunMode::Edited(_, Some(folder)), _) => {
                 command.env("LAB_BUNDLE", folder)
             }
             // In virtual time the replay of a failed run makes the bundle. In real time there
@@ -315,26 +314,26 @@ impl Runner {
         process: &Process,
         report: &Path,
         mut runs: u64,
-        purpose: Purpose<'_>,
+        purpose: RunMode<'_>,
     ) -> ExitCause {
         let (mut size, mut since) = (0, Instant::now());
         loop {
             let has_ended = process.wait(POLL_INTERVAL);
             let excess = self.sandbox.as_ref().and_then(|sandbox| sandbox.exceeded_limit(process));
             if let Some(limit) = excess {
-                return ExitCause::Exceeded(limit);
+                return ExitCause::LimitExceeded(limit);
             }
             if has_ended {
-                return ExitCause::Ended;
+                return ExitCause::Exited;
             }
             let stop = match purpose {
-                Purpose::Batch
-                | Purpose::Verbose(_)
-                | Purpose::Edited(..)
-                | Purpose::CargoTest(_) => self.stop.requested(),
-                Purpose::Replay(..) => self.stop.interrupted(),
+                RunMode::Batch
+                | RunMode::Verbose(_)
+                | RunMode::Edited(..)
+                | RunMode::CargoTest(_) => self.stop.is_requested(),
+                RunMode::Replay(..) => self.stop.interrupted(),
             };
-            if stop || self.end.is_some_and(|end| Instant::now() >= end) {
+            if stop || self.deadline.is_some_and(|end| Instant::now() >= end) {
                 return ExitCause::Stopped;
             }
             let now = std::fs::metadata(report).map_or(0, |data| data.len());
@@ -355,11 +354,11 @@ mod tests {
 
     #[test]
     fn only_simulations_have_a_trace() {
-        let measured = |hash: &str| {
+        let metrics = |hash: &str| {
             let hash = hash.to_owned();
             Metrics { hash, ..Metrics::default() }
         };
-        assert!(measured("0x00000000000000f0").is_simulation());
-        assert!(!measured("0x0000000000000000").is_simulation());
+        assert!(metrics("0x00000000000000f0").is_simulation());
+        assert!(!metrics("0x0000000000000000").is_simulation());
     }
 }

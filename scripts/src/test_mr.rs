@@ -24,12 +24,12 @@ use anyhow::{Context, Result, bail};
 
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, Purpose, Runner, Seeds};
+use crate::runner::{Clock, RunMode, Runner, Seeds};
 use crate::stdout;
 use handout::course::{Lab, split};
 use handout::edition::OTHER;
 
-const LAB: &str = "mapreduce";
+const PACKAGE: &str = "mapreduce";
 
 /// The time limit for all tests together, as in the course.
 const TOTAL_TIMEOUT: Duration = Duration::from_secs(900);
@@ -42,7 +42,7 @@ pub fn main() -> ExitCode {
         [word] if word == "quiet" => true,
         _ => return usage("test-mr [quiet]"),
     };
-    finish("test-mr", BuiltTests::build(quiet).and_then(|mut lab| lab.run_trial()))
+    exit_code("test-mr", BuiltTests::build(quiet).and_then(|mut lab| lab.run_trial()))
 }
 
 /// Runs the program `test-mr-many N`. It stops after the first trial with a failed test.
@@ -53,7 +53,7 @@ pub fn main_many() -> ExitCode {
         _ => None,
     };
     let Some(count) = count else { return usage("test-mr-many NUMBER-OF-TRIALS") };
-    finish("test-mr-many", BuiltTests::build(false).and_then(|mut lab| lab.run_trials(count)))
+    exit_code("test-mr-many", BuiltTests::build(false).and_then(|mut lab| lab.run_trials(count)))
 }
 
 fn usage(usage: &str) -> ExitCode {
@@ -62,7 +62,7 @@ fn usage(usage: &str) -> ExitCode {
 }
 
 /// Returns the exit status. Prints the error if the tests could not run.
-fn finish(program: &str, passed: Result<bool>) -> ExitCode {
+fn exit_code(program: &str, passed: Result<bool>) -> ExitCode {
     match passed {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::FAILURE,
@@ -73,7 +73,6 @@ fn finish(program: &str, passed: Result<bool>) -> ExitCode {
     }
 }
 
-/// The built tests of the lab.
 struct BuiltTests {
     /// The tests to run, with their titles.
     tests: Vec<(&'static str, Test)>,
@@ -89,9 +88,9 @@ impl BuiltTests {
         let root = crate::root::find()?.folder;
         let workspace = Workspace::at(&root);
         let mut labs = workspace.labs()?;
-        labs.retain(|lab| lab.package == LAB);
+        labs.retain(|lab| lab.package == PACKAGE);
         if labs.is_empty() {
-            bail!("{} has no lab {LAB}", printing::escaped_name(&root));
+            bail!("{} has no lab {PACKAGE}", printing::escaped_name(&root));
         }
         let tests = tests_for_year(&workspace.tests(&labs)?)?;
         let stop = StopFlag::on_signals()?;
@@ -105,11 +104,11 @@ impl BuiltTests {
     fn run_trials(&mut self, count: u32) -> Result<bool> {
         for trial in 1..=count {
             if !self.run_trial()? {
-                echo(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
+                print_line(&format!("*** FAILED TESTS IN TRIAL {trial}"))?;
                 return Ok(false);
             }
         }
-        echo(&format!("*** PASSED ALL {count} TESTING TRIALS"))?;
+        print_line(&format!("*** PASSED ALL {count} TESTING TRIALS"))?;
         Ok(true)
     }
 
@@ -118,15 +117,15 @@ impl BuiltTests {
         let deadline = Instant::now() + TOTAL_TIMEOUT;
         let mut passed_all = true;
         for (title, test) in self.tests.clone() {
-            echo(&format!("*** Starting {title} test."))?;
+            print_line(&format!("*** Starting {title} test."))?;
             let passed = self.run(&test, deadline).with_context(|| test.name().to_owned())?;
-            echo(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
+            print_line(&format!("--- {title} test: {}", if passed { "PASS" } else { "FAIL" }))?;
             passed_all &= passed;
             if self.runner.stop.interrupted() {
                 bail!("interrupted");
             }
         }
-        echo(&format!(
+        print_line(&format!(
             "*** {}",
             if passed_all { "PASSED ALL TESTS" } else { "FAILED SOME TESTS" }
         ))?;
@@ -137,12 +136,12 @@ impl BuiltTests {
     fn run(&mut self, test: &Test, deadline: Instant) -> io::Result<bool> {
         self.runner.timeout = Some(deadline.saturating_duration_since(Instant::now()));
         let once = Seeds { start: 0, count: 1 };
-        let outcome = self.runner.run(test, once, Purpose::CargoTest(&self.bundles))?;
+        let outcome = self.runner.run(test, once, RunMode::CargoTest(&self.bundles))?;
         let passed = outcome.runs.first().is_some_and(|run| run.failure.is_none());
         if !passed && !self.quiet {
             printing::to_stderr(std::fs::read(&outcome.output)?);
         }
-        outcome.discard();
+        outcome.remove_output();
         Ok(passed)
     }
 }
@@ -151,17 +150,18 @@ impl BuiltTests {
 fn tests_for_year(tests: &[Test]) -> Result<Vec<(&'static str, Test)>> {
     let find = |name: &str| tests.iter().find(|test| test.name() == name);
     let is_of_year = |name| find(&format!("{}_{OTHER}", split(name).0)).is_none();
-    let lab = Lab::of(LAB).expect("the course has this lab");
+    let lab = Lab::of(PACKAGE).expect("the course has this lab");
     let rows = lab.script.iter().filter(|(name, _)| is_of_year(name));
     rows.map(|&(name, title)| {
-        let test = find(name).with_context(|| format!("the package {LAB} has no test {name}"))?;
+        let test =
+            find(name).with_context(|| format!("the package {PACKAGE} has no test {name}"))?;
         Ok((title, test.clone()))
     })
     .collect()
 }
 
 /// Prints a line of the course's script.
-fn echo(line: &str) -> Result<()> {
+fn print_line(line: &str) -> Result<()> {
     stdout::print(format!("{line}\n"))
 }
 
@@ -173,9 +173,9 @@ mod tests {
     #[test]
     fn the_script_of_2020_had_five_tests() {
         let edition = Edition::of(2020).unwrap();
-        let lab = edition.lab(LAB).unwrap();
+        let lab = edition.lab(PACKAGE).unwrap();
         let names = lab.list("MR").unwrap().iter().map(|test| edition.test_name(lab, test.name));
-        let tests: Vec<_> = names.map(|name| Test::new(LAB, &name)).collect();
+        let tests: Vec<_> = names.map(|name| Test::new(PACKAGE, &name)).collect();
         let titles: Vec<_> =
             tests_for_year(&tests).unwrap().iter().map(|(title, _)| *title).collect();
         assert_eq!(titles, ["wc", "indexer", "map parallelism", "reduce parallelism", "crash"]);

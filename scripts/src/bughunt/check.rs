@@ -9,7 +9,7 @@ use super::options::Options;
 use super::temp_copy::TempCopy;
 use super::unless_interrupted;
 use crate::catalogue::{self, Patch};
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::Workspace;
 use crate::stdout;
@@ -46,7 +46,7 @@ pub(crate) fn compile_sample(
     stop: &StopFlag,
 ) -> Result<()> {
     let mut bugs = catalogue::bugs(patches);
-    let mut count = counted(bugs.len() as u64, "bug");
+    let mut count = pluralize(bugs.len() as u64, "bug");
     if patches.len() > bugs.len() {
         count += &format!(" and {} more", patches.len() - bugs.len());
     }

@@ -8,9 +8,9 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Error, Result, anyhow, bail};
 
-use crate::catalogue::{self, Bug, Kind};
+use crate::catalogue::{self, Bug, BugKind};
 use crate::copies;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::stdout;
 use handout::git;
 
@@ -23,7 +23,7 @@ pub(crate) fn play(root: &Path, mut bugs: Vec<Bug>, values: &[String]) -> Result
         bail!("these patches are not bugs");
     }
     // Leave out bugs that only cost time, because no test fails for them.
-    bugs.retain(|bug| bug.kind != Kind::Cost);
+    bugs.retain(|bug| bug.kind != BugKind::Cost);
     if bugs.is_empty() {
         bail!("these bugs only cost time, so you could not find them");
     }
@@ -66,8 +66,8 @@ fn default_folder(root: &Path, number: usize) -> PathBuf {
 
 /// Creates a folder with the files and the bug. Removes the folder after an error.
 fn create_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
-    fs::create_dir(folder).with_context(|| cannot("create", folder))?;
-    let made = folder.canonicalize().with_context(|| cannot("read", folder));
+    fs::create_dir(folder).with_context(|| error_context("create", folder))?;
+    let made = folder.canonicalize().with_context(|| error_context("read", folder));
     let made = made.and_then(|folder| {
         if folder.starts_with(root) {
             bail!("choose a folder outside of the workspace");
@@ -83,25 +83,25 @@ fn create_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
 
 fn write_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
     copies::copy_files(root, folder)?;
-    for name in catalogue::SPOILERS.into_iter().chain([handout::class::HIDDEN]) {
+    for name in catalogue::SPOILER_PATHS.into_iter().chain([handout::class::HIDDEN]) {
         let path = folder.join(name);
         let removed =
             if path.is_dir() { fs::remove_dir_all(&path) } else { fs::remove_file(&path) };
         if path.exists() {
-            removed.with_context(|| cannot("remove", &path))?;
+            removed.with_context(|| error_context("remove", &path))?;
         }
     }
     git::apply(folder, &[], &bug.text).map_err(Error::msg)?;
     let answer = folder.join(ANSWER_FILE);
     let text: String = bug.text.bytes().map(|byte| format!("{byte:02x}")).collect();
-    fs::write(&answer, text).with_context(|| cannot("write", &answer))?;
+    fs::write(&answer, text).with_context(|| error_context("write", &answer))?;
     // Give all files the same modification time, or the newest file would reveal the bug.
     let now = FileTimes::new().set_modified(SystemTime::now());
     for name in git::files(root).map_err(Error::msg)? {
         let path = folder.join(name);
         if path.is_file() {
             let touched = File::open(&path).and_then(|file| file.set_times(now));
-            touched.with_context(|| cannot("change", &path))?;
+            touched.with_context(|| error_context("change", &path))?;
         }
     }
     Ok(())
@@ -110,7 +110,7 @@ fn write_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
 /// Prints the patch that `--play` applied in a folder.
 pub(crate) fn reveal(folder: &Path) -> Result<()> {
     let path = folder.join(ANSWER_FILE);
-    let text = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+    let text = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
     let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
     let patch: Option<Vec<u8>> = text.trim().as_bytes().chunks(2).map(byte).collect();
     let patch = patch.with_context(|| format!("{} was changed", printing::escaped_name(&path)))?;

@@ -9,12 +9,12 @@ use super::hunt::Hunter;
 use super::options::Options;
 use super::temp_copy::TempCopy;
 use super::{create_runners, unless_interrupted};
-use crate::catalogue::{self, Bug, Kind};
+use crate::catalogue::{self, Bug, BugKind};
 use crate::explain::{Explanation, explain};
 use crate::files;
 use crate::runner::names::Years;
 use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{PLAIN_PREFIX, Workspace};
+use crate::runner::workspace::{PLAIN_SOLUTION_PREFIX, Workspace};
 use crate::runner::{Clock, replay};
 use crate::shared_options::Explain;
 use crate::stdout;
@@ -49,10 +49,10 @@ pub(super) fn run(
 
 /// Samples safety bugs deterministically, half of them from the plain solutions.
 fn sample_bugs(mut bugs: Vec<Bug>, count: usize) -> Vec<Bug> {
-    bugs.retain(|bug| bug.kind == Kind::Safety);
+    bugs.retain(|bug| bug.kind == BugKind::Safety);
     catalogue::shuffle(&mut bugs, "explain");
     let (mut plain, mut others): (Vec<_>, Vec<_>) =
-        bugs.into_iter().partition(|bug| bug.package.starts_with(PLAIN_PREFIX));
+        bugs.into_iter().partition(|bug| bug.package.starts_with(PLAIN_SOLUTION_PREFIX));
     plain.truncate(count.div_ceil(2).max(count.saturating_sub(others.len())));
     others.truncate(count - plain.len());
     plain.extend(others);
@@ -75,8 +75,8 @@ fn explain_bug(hunter: &Hunter, workspace: &Workspace, bug: &Bug, seconds: u64) 
         release: false,
         features: Default::default(),
     };
-    let replay = replay::Command::new(Clock::Virtual, workspace, None, |_| None);
-    let Explanation { text, figures } =
+    let replay = replay::CommandBuilder::new(Clock::Virtual, workspace, None, |_| None);
+    let Explanation { text, json: figures } =
         explain(&options, &named, &all, Years::new(None, None), &replay)?;
     files::write(Some(&options.output.join("output.txt")), || {
         printing::escaped_lines(&text).into()

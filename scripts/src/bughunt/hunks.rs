@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::files::cannot;
+use crate::files::error_context;
 
 #[derive(Debug, Default)]
 pub(super) struct FileDiff<'a> {
@@ -57,7 +57,7 @@ pub(super) fn parse(patch: &str) -> Vec<FileDiff<'_>> {
 pub(super) fn find_ambiguous(root: &Path, patch: &str) -> Result<Option<(String, usize)>> {
     for file in parse(patch).iter().filter(|file| !file.hunks.is_empty()) {
         let path = root.join(file.path);
-        let code = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+        let code = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
         if let Some(hunk) = file.hunks.iter().find(|hunk| hunk.match_starts(&code).len() > 1) {
             return Ok(Some((file.path.to_owned(), hunk.start_line)));
         }

@@ -20,7 +20,7 @@ use super::hunks::{self, FileDiff, Hunk};
 use super::temp_copy::TempCopy;
 use super::{EXIT_UNEXPECTED, unless_interrupted};
 use crate::catalogue::Patch;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::runner::stop::StopFlag;
 use crate::stdout;
 use handout::git;
@@ -50,7 +50,7 @@ pub(crate) fn run(
             Ok(text) if text == patch.text => {}
             Ok(text) => {
                 let written = fs::write(&patch.path, text);
-                written.with_context(|| cannot("write", &patch.path))?;
+                written.with_context(|| error_context("write", &patch.path))?;
                 rewritten += 1;
             }
             Err(error) => {
@@ -72,7 +72,7 @@ fn init_repository(root: &Path, repository: &Path) -> Result<()> {
     let objects = run_git(root, objects.split(' '))?;
     run_git(repository, ["init", "--quiet"])?;
     let alternates = repository.join(".git/objects/info/alternates");
-    fs::write(&alternates, objects).with_context(|| cannot("write", &alternates))?;
+    fs::write(&alternates, objects).with_context(|| error_context("write", &alternates))?;
     run_git(repository, ["add", "--all"])?;
     run_git(repository, COMMIT_ARGS.split(' ')).map(|_| ())
 }

@@ -12,8 +12,8 @@ use super::runners::counts_as_caught;
 use super::temp_copy::TempCopy;
 use super::verify::{self, TIMEOUT};
 use super::{search, unless_interrupted};
-use crate::catalogue::{Case, Cases, Filter, Patch};
-use crate::files::{self, cannot};
+use crate::catalogue::{Patch, ReportCase, ReportCases, TestFilter};
+use crate::files::{self, error_context};
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
 use crate::runner::{Clock, Runner, Seeds};
@@ -74,12 +74,13 @@ pub(super) fn run(
 fn validate_bug_names(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Result<()> {
     let mut scored = Vec::new();
     for patch in chosen {
-        let Some((_, cases)) = patch.cases() else { continue };
+        let Some((_, cases)) = patch.report_cases() else { continue };
         let switches = cases.list.iter().map(|case| &case.switch);
         scored.extend(switches.clone());
         for switch in switches.chain([&cases.leak_bug, &cases.second_bug]) {
             let call = format!("(\"{switch}\")");
-            let exists = all.iter().any(|it| it.cases().is_some() && it.text.contains(&call));
+            let exists =
+                all.iter().any(|it| it.report_cases().is_some() && it.text.contains(&call));
             ensure!(exists, "{}: no patch has the switch `{switch}`", patch.name);
         }
     }
@@ -94,7 +95,7 @@ fn validate_bug_names(all: &[Patch], chosen: &[Patch], wanted: &[String]) -> Res
 /// source locations in the reports, and the next run builds only what has changed.
 fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Result<Workspace> {
     let tree = TempCopy::copy(root, options.folder.as_deref())?;
-    for patch in all.iter().filter(|patch| patch.cases().is_some()) {
+    for patch in all.iter().filter(|patch| patch.report_cases().is_some()) {
         tree.apply(&patch.text).with_context(|| patch.name.clone())?;
     }
     let workspace = Workspace { target: Some(copy.join("target")), ..Workspace::at(copy) };
@@ -109,7 +110,7 @@ fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Resu
 
 impl Scorer<'_> {
     fn score_patch(&mut self, patch: &Patch, copy: &Path, workspace: &Workspace) -> Result<()> {
-        let Some((binary, cases)) = patch.cases() else { return Ok(()) };
+        let Some((binary, cases)) = patch.report_cases() else { return Ok(()) };
         let wanted = &self.options.split;
         let mut list = cases.list.clone();
         list.retain(|case| wanted.is_empty() || wanted.contains(&case.switch));
@@ -119,13 +120,13 @@ impl Scorer<'_> {
         let mut functions = FunctionIndex::default();
         for file in patch.text.lines().filter_map(|line| line.strip_prefix("+++ b/")) {
             let path = copy.join(file);
-            let source = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+            let source = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
             functions.add_file(&path, &source)?;
         }
         for fact in list.iter().flat_map(|case| &case.facts) {
             functions.ensure_functions_exist(fact)?;
         }
-        let whole = Filter { binary: binary.to_owned(), text: String::new() };
+        let whole = TestFilter { binary: binary.to_owned(), text: String::new() };
         let tests = verify::build_tests(workspace, &[whole])?;
         for case in &list {
             let test = tests.iter().find(|test| test.name() == case.test);
@@ -138,8 +139,8 @@ impl Scorer<'_> {
     /// Scores the three reports of a case, and prints its row.
     fn score_case(
         &mut self,
-        case: &Case,
-        cases: &Cases,
+        case: &ReportCase,
+        cases: &ReportCases,
         test: &Test,
         functions: &FunctionIndex,
     ) -> Result<()> {
@@ -148,7 +149,7 @@ impl Scorer<'_> {
             (case.name() + "+leak", format!("{},{}", case.switch, cases.leak_bug)),
             (case.name() + "+second", format!("{},{}", case.switch, cases.second_bug)),
         ];
-        self.runner.has_views = case.has_views;
+        self.runner.checks_state = case.checks_state;
         self.cases += 1;
         let mut row = format!("| {} |", case.name());
         let mut likely_seeds = case.seeds.clone();
@@ -163,7 +164,7 @@ impl Scorer<'_> {
             } else {
                 lacking.push("a failure".to_owned());
             }
-            let is_declared = cases.incomplete.contains(&name);
+            let is_declared = cases.known_incomplete.contains(&name);
             if lacking.is_empty() {
                 row += " complete |";
                 self.complete_by_column[column] += 1;
@@ -172,7 +173,7 @@ impl Scorer<'_> {
                 }
             } else {
                 row += &format!(" lacks {} |", lacking.join("; "));
-                if !is_declared && !cases.incomplete.contains(&case.name()) {
+                if !is_declared && !cases.known_incomplete.contains(&case.name()) {
                     self.regressed.push(name);
                 }
             }
@@ -190,13 +191,13 @@ impl Scorer<'_> {
     ) -> Result<Option<(u64, String)>> {
         // The width of the user's terminal must not split the words of a fact.
         let variables = [("SPLIT".into(), switches.into()), ("COLUMNS".into(), "100000".into())];
-        let test = Test { variables: variables.into(), ..test.clone() };
+        let test = Test { env_vars: variables.into(), ..test.clone() };
         let path = self.report_dir.join(name.replace([':', '/'], "-") + ".txt");
         let seeds = Seeds {
             start: self.options.first_seed,
             count: self.options.seeds.unwrap_or(MAX_SEEDS),
         };
-        let others = (0..seeds.count).map(|offset| seeds.at(offset));
+        let others = (0..seeds.count).map(|offset| seeds.nth(offset));
         for seed in likely_seeds.iter().copied().chain(others) {
             // One run per process, because a batch prints a different report.
             if let Some(failed) = search::run_seed(&self.runner, &test, seed)? {

@@ -7,8 +7,8 @@ use std::path::Path;
 use anyhow::{Context, Result, bail};
 use record::chapter;
 
-use crate::catalogue::{self, Expectation, Label, Patch};
-use crate::files::cannot;
+use crate::catalogue::{self, Effect, Expectation, Patch};
+use crate::files::error_context;
 
 /// Returns the lines that list the rules without a bug, and those that a patch declares as missed.
 /// A workspace without a handbook has none.
@@ -17,11 +17,11 @@ pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
     let mut is_missed = BTreeMap::new();
     for patch in patches {
         let Expectation::AsLabelled { splits, .. } = &patch.expect else { continue };
-        for bug in splits.iter().filter(|split| split.label == Label::BreaksRule) {
+        for bug in splits.iter().filter(|split| split.label == Effect::BreaksRule) {
             if !rules.contains(&bug.name) {
                 bail!("{}: no chapter has the rule {}", patch.name, printing::escaped(&bug.name));
             }
-            is_missed.insert(&bug.name, bug.is_missed);
+            is_missed.insert(&bug.name, bug.is_known_miss);
         }
     }
     let with = |verdict| {
@@ -49,9 +49,9 @@ pub(super) fn summary(root: &Path, patches: &[Patch]) -> Result<String> {
 fn handbook_rules(root: &Path) -> Result<Vec<String>> {
     let folder = root.join(chapter::FOLDER);
     let mut rules = Vec::new();
-    for path in if folder.exists() { catalogue::entries(&folder)? } else { Vec::new() } {
+    for path in if folder.exists() { catalogue::sorted_entries(&folder)? } else { Vec::new() } {
         if path.extension().is_some_and(|extension| extension == "md") {
-            let text = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+            let text = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
             let name = path.file_stem().unwrap_or_default().to_string_lossy();
             rules
                 .extend(chapter::rules(&text).iter().map(|(number, _)| format!("{name}:{number}")));

@@ -28,9 +28,9 @@ impl Runners {
         let runner = |has_views| {
             let runner = Runner::new(Clock::Virtual, Some(options.timeout(timeout)), stop.clone());
             let mut runner = runner.context("cannot create a temporary folder")?;
-            runner.virtual_limit = virtual_limit;
-            runner.has_summaries = false;
-            runner.has_views = has_views;
+            runner.virtual_limit_secs = virtual_limit;
+            runner.summarizes_traces = false;
+            runner.checks_state = has_views;
             anyhow::Ok(runner)
         };
         let without_views = if options.without_views { Some(runner(false)?) } else { None };

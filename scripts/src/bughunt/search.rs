@@ -9,9 +9,9 @@ use record::FailureKind;
 
 use super::runners::counts_as_caught;
 use super::unless_interrupted;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::runner::workspace::Test;
-use crate::runner::{Metrics, Purpose, Runner, Seeds, logs};
+use crate::runner::{Metrics, RunMode, Runner, Seeds, logs};
 
 /// The number of bytes at the end of a test's output that contain its failure report.
 const MAX_REPORT_BYTES: u64 = 8 << 20;
@@ -31,7 +31,7 @@ pub(super) struct FailedRun {
 pub(super) struct ProcessResult {
     /// The first run that has failed.
     pub(super) failed: Option<FailedRun>,
-    cpu_secs: f64,
+    cpu: f64,
     /// The time that counts towards a limit, in seconds.
     used_secs: f64,
 }
@@ -46,7 +46,7 @@ pub(super) struct SearchResult {
     pub(super) unfinished: Vec<FailedRun>,
     /// The number of seeds with which every other test has passed.
     pub(super) seeds: u64,
-    pub(super) cpu_secs: f64,
+    pub(super) cpu: f64,
 }
 
 impl SearchResult {
@@ -101,7 +101,7 @@ impl Search {
         let mut used_secs = 0.0;
         while found.seeds < seeds.count && !tests.is_empty() {
             let done = found.seeds;
-            let round = Seeds { start: seeds.at(done), count: done.clamp(1, seeds.count - done) };
+            let round = Seeds { start: seeds.nth(done), count: done.clamp(1, seeds.count - done) };
             let mut waiting = tests.clone();
             while !waiting.is_empty() {
                 // Every test gets its first seed, however long this takes.
@@ -109,7 +109,7 @@ impl Search {
                 for result in
                     self.run_all(runner, &mut waiting, round, StopAt::FirstCatch, secs_left)?
                 {
-                    found.cpu_secs += result.cpu_secs;
+                    found.cpu += result.cpu;
                     let Some(mut failed) = result.failed else {
                         used_secs += result.used_secs;
                         continue;
@@ -206,20 +206,20 @@ impl<'t> TestQueue<'_, 't> {
 /// so that a busy machine does not shorten the search. For other tests, time on the
 /// wall clock counts, because these tests mostly wait and use little CPU time.
 fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
-    let outcome = runner.run(test, seeds, Purpose::Batch);
+    let outcome = runner.run(test, seeds, RunMode::Batch);
     let outcome = outcome.with_context(|| format!("cannot run {}", test.name()))?;
     let output = logs::read_tail(&outcome.output, MAX_REPORT_BYTES);
-    let output = output.with_context(|| cannot("read", &outcome.output))?;
-    outcome.discard();
-    let cpu_secs = (outcome.ended.user + outcome.ended.system).as_secs_f64();
-    let mut measured = outcome.runs.iter().filter_map(|run| run.measured.as_ref());
+    let output = output.with_context(|| error_context("read", &outcome.output))?;
+    outcome.remove_output();
+    let cpu = (outcome.exit.user_time + outcome.exit.system_time).as_secs_f64();
+    let mut measured = outcome.runs.iter().filter_map(|run| run.metrics.as_ref());
     let is_simulation = measured.any(Metrics::is_simulation);
-    let used_secs = if is_simulation { cpu_secs } else { outcome.ended.wall.as_secs_f64() };
+    let used_secs = if is_simulation { cpu } else { outcome.exit.wall_time.as_secs_f64() };
     let failed = outcome.runs.into_iter().find_map(|run| {
         let failure = run.failure?;
         let mut output = String::from_utf8_lossy(&output).into_owned();
         // Timeouts and crashes are not in the test's output, so append the runner's message.
-        if run.measured.is_none() {
+        if run.metrics.is_none() {
             output += &format!("{}\n", failure.message);
         }
         Some(FailedRun {
@@ -231,7 +231,7 @@ fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
             output,
         })
     });
-    unless_interrupted(&runner.stop, Ok(ProcessResult { failed, cpu_secs, used_secs }))
+    unless_interrupted(&runner.stop, Ok(ProcessResult { failed, cpu, used_secs }))
 }
 
 /// Runs a test with one seed, and returns its failure.

@@ -7,9 +7,9 @@ use anyhow::{Context, Result};
 use comfy_table::{ContentArrangement, Table, presets};
 
 use super::hunt::{MIN_SEEDS, Outcome, TestFailure, Verdict};
-use crate::catalogue::{Bug, Kind};
-use crate::files::cannot;
-use crate::plural::counted;
+use crate::catalogue::{Bug, BugKind};
+use crate::files::error_context;
+use crate::plural::pluralize;
 
 const MARKERS: [&str; 2] = ["<!-- bughunt: begin -->", "<!-- bughunt: end -->"];
 
@@ -65,7 +65,7 @@ fn row_cells(bug: &Bug, finding: &Outcome) -> [String; 6] {
         }
         Outcome::DoesNotCompile(error) => ["-".into(), "-".into(), error.clone()],
     };
-    [bug.name.clone(), bug.breaks.clone(), bug.kind.to_string(), course, torture, message]
+    [bug.name.clone(), bug.guarantee.clone(), bug.kind.to_string(), course, torture, message]
 }
 
 /// Truncates a message, and strips the folders from paths, because they differ between runs.
@@ -81,7 +81,7 @@ fn abridge_message(message: &str) -> String {
 /// Returns the cells of the course's tests and of the torture tests.
 fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
-        let Verdict { caught, seeds, cpu_secs, unfinished, needs_views } = &verdicts[suite];
+        let Verdict { caught, seeds, cpu, unfinished, needs_views } = &verdicts[suite];
         match caught {
             Some(caught) if caught.is_false_alarm => {
                 format!("false alarm: {} fails without the bug too, seed {seeds}", caught.test)
@@ -90,7 +90,7 @@ fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
                 let causes =
                     String::from_iter(causes.iter().map(|cause| format!(", names {cause}")));
                 let views = if *needs_views { ", only with views" } else { "" };
-                format!("{test}, seed {seeds}, {cpu_secs:.1} s{causes}{views}")
+                format!("{test}, seed {seeds}, {cpu:.1} s{causes}{views}")
             }
             None if !unfinished.is_empty() => {
                 format!("{UNFINISHED_PREFIX}{}", unfinished.join(", "))
@@ -99,7 +99,7 @@ fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
             None => {
                 let result =
                     if *seeds < MIN_SEEDS[suite] { UNDECIDED_PREFIX } else { MISSED_PREFIX };
-                format!("{result}{}, {cpu_secs:.0} s", counted(*seeds, "seed"))
+                format!("{result}{}, {cpu:.0} s", pluralize(*seeds, "seed"))
             }
         }
     })
@@ -121,11 +121,11 @@ impl Document {
         let path = path.to_owned();
         if !path.exists() {
             let tried = std::fs::write(&path, "").and_then(|()| std::fs::remove_file(&path));
-            tried.with_context(|| cannot("write", &path))?;
+            tried.with_context(|| error_context("write", &path))?;
             let [before, table, after] = [const { String::new() }; 3];
             return Ok(Document { path, before, table, after });
         }
-        let text = std::fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+        let text = std::fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
         let parts = text.split_once(MARKERS[0]).and_then(|(before, rest)| {
             let (table, after) = rest.split_once(MARKERS[1])?;
             Some([before, table, after].map(str::to_owned))
@@ -142,7 +142,7 @@ impl Document {
         let Document { path, before, table, after } = self;
         let table = markdown_section(&table, all, findings);
         let text = format!("{before}{}\n{table}{}{after}", MARKERS[0], MARKERS[1]);
-        std::fs::write(&path, text).with_context(|| cannot("write", &path))
+        std::fs::write(&path, text).with_context(|| error_context("write", &path))
     }
 }
 
@@ -158,7 +158,7 @@ fn markdown_section(old: &str, all: &[Bug], findings: &[(&Bug, Outcome)]) -> Str
         new.get(&bug.name).cloned().or_else(kept)
     };
     let rows = |is_cost: bool| -> Vec<String> {
-        all.iter().filter(|bug| (bug.kind == Kind::Cost) == is_cost).filter_map(row_of).collect()
+        all.iter().filter(|bug| (bug.kind == BugKind::Cost) == is_cost).filter_map(row_of).collect()
     };
     let (broken, slow) = (rows(false), rows(true));
     let mut text = format!(
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn too_few_seeds_are_reported_as_undecided() {
-        let passed = |seeds| Verdict { seeds, cpu_secs: 1.0, ..Verdict::default() };
+        let passed = |seeds| Verdict { seeds, cpu: 1.0, ..Verdict::default() };
         let cells = verdict_cells(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
         let rows = [

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::hunks;
 use crate::copies;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::runner::workspace::Workspace;
 use handout::contents::Item;
 use handout::{git, sync};
@@ -24,9 +24,9 @@ impl TempCopy {
     pub(crate) fn copy(root: &Path, parent: Option<&Path>) -> Result<Self> {
         let parent = parent.map_or_else(std::env::temp_dir, Path::to_owned);
         let folder = tempfile::Builder::new().prefix("bughunt-").tempdir_in(&parent);
-        let folder = folder.with_context(|| cannot("create a folder in", &parent))?;
+        let folder = folder.with_context(|| error_context("create a folder in", &parent))?;
         let tree = TempCopy { folder };
-        fs::create_dir(tree.root()).with_context(|| cannot("create", &tree.root()))?;
+        fs::create_dir(tree.root()).with_context(|| error_context("create", &tree.root()))?;
         copies::copy_files(root, &tree.root())?;
         Ok(tree)
     }
@@ -57,7 +57,7 @@ impl TempCopy {
         for file in hunks::parse(patch) {
             let path = self.root().join(file.path);
             let contents = path.exists().then(|| fs::read(&path)).transpose();
-            let contents = contents.with_context(|| cannot("read", &path))?;
+            let contents = contents.with_context(|| error_context("read", &path))?;
             originals.push((path, contents));
         }
         git::apply(&self.root(), &[], patch).map_err(Error::msg)?;
@@ -71,7 +71,7 @@ impl TempCopy {
         let mut items = Vec::new();
         for path in git::files(&self.root()).map_err(Error::msg)? {
             let source = self.root().join(&path);
-            let contents = fs::read(&source).with_context(|| cannot("read", &source))?;
+            let contents = fs::read(&source).with_context(|| error_context("read", &source))?;
             let is_program = contents.starts_with(b"#!/");
             items.push(Item { path, contents, is_students: false, is_program });
         }
@@ -93,7 +93,7 @@ impl AppliedPatch {
                 Some(contents) => fs::write(&path, contents),
                 None => fs::remove_file(&path),
             };
-            restored.with_context(|| cannot("restore", &path))?;
+            restored.with_context(|| error_context("restore", &path))?;
         }
         Ok(())
     }

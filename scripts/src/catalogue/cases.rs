@@ -4,24 +4,24 @@ use anyhow::{Context, Result, ensure};
 
 /// The bugs of a patch whose failure reports are scored.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Cases {
+pub(crate) struct ReportCases {
     /// The switch that makes threads outlive `kill`.
     pub(crate) leak_bug: String,
     /// The switch of a second bug, which is too mild to fail the cases' tests.
     pub(crate) second_bug: String,
-    pub(crate) list: Vec<Case>,
+    pub(crate) list: Vec<ReportCase>,
     /// The cases, or single reports, that are known to lack a fact.
-    pub(crate) incomplete: Vec<String>,
+    pub(crate) known_incomplete: Vec<String>,
 }
 
 /// A bug, a test that it fails, and what the report must say.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Case {
+pub(crate) struct ReportCase {
     pub(crate) switch: String,
     pub(crate) test: String,
     /// The seeds to try first, if the failure is rare.
     pub(crate) seeds: Vec<u64>,
-    pub(crate) has_views: bool,
+    pub(crate) checks_state: bool,
     pub(crate) facts: Vec<Fact>,
 }
 
@@ -51,7 +51,7 @@ pub(crate) enum Pattern {
     Words(String),
 }
 
-impl Case {
+impl ReportCase {
     /// Reads `BUG in TEST: FACT; FACT`.
     pub(super) fn parse(line: &str) -> Result<Self> {
         const SYNTAX_ERROR: &str = "the form is `BUG in TEST: FACT; FACT`";
@@ -60,18 +60,18 @@ impl Case {
         let (test, seeds) = test.split_once(", seeds ").unwrap_or((test, ""));
         let seeds: Result<_, _> = seeds.split_whitespace().map(str::parse).collect();
         let without_views = test.strip_suffix(" without views");
-        Ok(Case {
+        Ok(ReportCase {
             switch: switch.trim().to_owned(),
             test: without_views.unwrap_or(test).trim().to_owned(),
             seeds: seeds.context("a seed is not a decimal number")?,
-            has_views: without_views.is_none(),
+            checks_state: without_views.is_none(),
             facts: facts.split(';').map(Fact::parse).collect::<Result<_>>()?,
         })
     }
 
     /// Returns the name of the case in the table.
     pub(crate) fn name(&self) -> String {
-        if self.has_views { self.switch.clone() } else { format!("{}-no-views", self.switch) }
+        if self.checks_state { self.switch.clone() } else { format!("{}-no-views", self.switch) }
     }
 }
 

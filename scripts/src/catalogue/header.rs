@@ -6,7 +6,7 @@ use std::str::Lines;
 
 use anyhow::{Context, Result, bail};
 
-use super::cases::{Case, Cases};
+use super::cases::{ReportCase, ReportCases};
 use super::cause;
 
 /// The expected outcome of the tests with a patch applied.
@@ -15,47 +15,46 @@ pub(crate) enum Expectation {
     /// A test of its package catches the bug.
     Caught(Bug),
     /// The code is correct, so these tests pass.
-    Passes(Vec<Filter>),
+    Passes(Vec<TestFilter>),
     /// The tests pass with threads, and fail if the servers are processes.
     FailsWithProcesses {
-        tests: Vec<Filter>,
+        tests: Vec<TestFilter>,
         /// The report of the failure has one of these texts.
         reports: Vec<String>,
     },
     /// The patch has several switches, each labelled with its expected outcome.
-    AsLabelled { tests: Vec<Filter>, splits: Vec<Split>, cases: Option<Cases> },
+    AsLabelled { tests: Vec<TestFilter>, splits: Vec<Switch>, cases: Option<ReportCases> },
 }
 
 /// Selects the tests whose paths contain `text`, in one test binary of `plain-tests`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Filter {
+pub(crate) struct TestFilter {
     pub(crate) binary: String,
     pub(crate) text: String,
 }
 
 /// A code change that is enabled at run time. Most split a critical section in two.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Split {
+pub(crate) struct Switch {
     pub(crate) name: String,
-    pub(crate) label: Label,
+    pub(crate) label: Effect,
     /// Whether the tests are known to miss it.
-    pub(crate) is_missed: bool,
+    pub(crate) is_known_miss: bool,
     /// The test that must catch it. Without one, any test may.
     pub(crate) test: Option<String>,
 }
 
 /// The declared effect of a switch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Label {
+pub(crate) enum Effect {
     /// A server releases and reacquires its lock where that is safe, so no test may fail.
     Harmless,
     /// The same where it breaks a guarantee. Also used for a bug aimed at one test.
-    Breaks,
+    Harmful,
     /// It breaks the handbook rule that it is named after, such as `paxos:3`.
     BreaksRule,
 }
 
-/// A seeded bug.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Bug {
     /// The package that contains the bug.
@@ -65,15 +64,15 @@ pub(crate) struct Bug {
     /// The text of the patch, with its header.
     pub(crate) text: String,
     /// The guarantee that the bug breaks.
-    pub(crate) breaks: String,
-    pub(crate) kind: Kind,
+    pub(crate) guarantee: String,
+    pub(crate) kind: BugKind,
     /// The only cause that a failure report may name. Without it, a report may name any.
     pub(crate) cause: Option<String>,
 }
 
 /// The kind of guarantee that a bug breaks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum BugKind {
     /// Something wrong happens.
     Safety,
     /// Something that must happen never happens.
@@ -82,16 +81,16 @@ pub(crate) enum Kind {
     Cost,
 }
 
-impl Kind {
-    const ALL: [Kind; 3] = [Kind::Safety, Kind::Liveness, Kind::Cost];
+impl BugKind {
+    const ALL: [BugKind; 3] = [BugKind::Safety, BugKind::Liveness, BugKind::Cost];
 }
 
-impl fmt::Display for Kind {
+impl fmt::Display for BugKind {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(match self {
-            Kind::Safety => "safety",
-            Kind::Liveness => "liveness",
-            Kind::Cost => "cost",
+            BugKind::Safety => "safety",
+            BugKind::Liveness => "liveness",
+            BugKind::Cost => "cost",
         })
     }
 }
@@ -101,19 +100,19 @@ impl Expectation {
     pub(super) fn parse(name: &str, text: &str) -> Result<Self> {
         let (header, diff) = text.split_once("\n\n").context("no empty line after the header")?;
         let mut fields = HeaderParser { lines: header.lines().peekable(), last_field: "" };
-        let expect = match fields.optional("Expect").unwrap_or("caught") {
+        let expect = match fields.optional_field("Expect").unwrap_or("caught") {
             "caught" => Expectation::Caught(fields.parse_bug(name, text)?),
             "passes" => Expectation::Passes(fields.parse_tests()?),
             "fails with processes" => {
                 let tests = fields.parse_tests()?;
-                let reports = fields.required("Report")?.split(" | ").map(str::to_owned);
+                let reports = fields.required_field("Report")?.split(" | ").map(str::to_owned);
                 Expectation::FailsWithProcesses { tests, reports: reports.collect() }
             }
             "as labelled" => {
                 let tests = fields.parse_tests()?;
-                let missed = fields.optional("Missed").unwrap_or_default();
-                let mut splits = parse_splits(diff, missed)?;
-                while let Some(line) = fields.optional("Caught") {
+                let missed = fields.optional_field("Missed").unwrap_or_default();
+                let mut splits = parse_switches(diff, missed)?;
+                while let Some(line) = fields.optional_field("Caught") {
                     assign_test(&mut splits, line).with_context(|| format!("`Caught: {line}`"))?;
                 }
                 if splits.is_empty() {
@@ -137,39 +136,39 @@ struct HeaderParser<'a> {
 }
 
 impl<'a> HeaderParser<'a> {
-    fn optional(&mut self, name: &'static str) -> Option<&'a str> {
+    fn optional_field(&mut self, name: &'static str) -> Option<&'a str> {
         let value = self.lines.peek()?.strip_prefix(name)?.strip_prefix(": ")?;
         self.lines.next();
         self.last_field = name;
         Some(value.trim())
     }
 
-    fn required(&mut self, name: &'static str) -> Result<&'a str> {
-        let value = self.optional(name).filter(|value| !value.is_empty());
+    fn required_field(&mut self, name: &'static str) -> Result<&'a str> {
+        let value = self.optional_field(name).filter(|value| !value.is_empty());
         value.with_context(|| format!("the header lacks the line `{name}: ...`"))
     }
 
     fn parse_bug(&mut self, name: &str, text: &str) -> Result<Bug> {
-        self.required("Title")?;
-        let breaks = self.required("Breaks")?.to_owned();
-        self.required("Source")?;
-        self.required("Mistake")?;
-        let kind = self.required("Kind")?;
-        let kind = Kind::ALL.into_iter().find(|known| known.to_string() == kind);
+        self.required_field("Title")?;
+        let guarantee = self.required_field("Breaks")?.to_owned();
+        self.required_field("Source")?;
+        self.required_field("Mistake")?;
+        let kind = self.required_field("Kind")?;
+        let kind = BugKind::ALL.into_iter().find(|known| known.to_string() == kind);
         let kind = kind.context("`Kind:` is not safety, liveness or cost")?;
-        let cause = self.optional("Cause").map(str::to_owned);
+        let cause = self.optional_field("Cause").map(str::to_owned);
         if cause.as_deref().is_some_and(|cause| !cause::NAMES.contains(&cause)) {
             bail!("`Cause:` is not one of {}", cause::NAMES.join(", "));
         }
         let package = name.split('/').next().unwrap_or(name).to_owned();
-        Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), breaks, kind, cause })
+        Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), guarantee, kind, cause })
     }
 
     /// Parses the `Facts:` lines and the fields that go with them, if any.
-    fn parse_cases(&mut self) -> Result<Option<Cases>> {
-        let mut list: Vec<Case> = Vec::new();
-        while let Some(line) = self.optional("Facts") {
-            let case = Case::parse(line).with_context(|| format!("`Facts: {line}`"))?;
+    fn parse_cases(&mut self) -> Result<Option<ReportCases>> {
+        let mut list: Vec<ReportCase> = Vec::new();
+        while let Some(line) = self.optional_field("Facts") {
+            let case = ReportCase::parse(line).with_context(|| format!("`Facts: {line}`"))?;
             if list.iter().any(|earlier| earlier.name() == case.name()) {
                 bail!("{} has facts twice", case.name());
             }
@@ -178,48 +177,48 @@ impl<'a> HeaderParser<'a> {
         if list.is_empty() {
             return Ok(None);
         }
-        let leak_bug = self.required("Leak")?.to_owned();
-        let second_bug = self.required("Second")?.to_owned();
+        let leak_bug = self.required_field("Leak")?.to_owned();
+        let second_bug = self.required_field("Second")?.to_owned();
         let mut incomplete = Vec::new();
-        for report in self.optional("Incomplete").unwrap_or_default().split_whitespace() {
+        for report in self.optional_field("Incomplete").unwrap_or_default().split_whitespace() {
             let name = report.split_once('+').map_or(report, |(name, _)| name);
             if list.iter().all(|case| case.name() != name) {
                 bail!("`Incomplete:` names {name}, which has no facts");
             }
             incomplete.push(report.to_owned());
         }
-        Ok(Some(Cases { leak_bug, second_bug, list, incomplete }))
+        Ok(Some(ReportCases { leak_bug, second_bug, list, known_incomplete: incomplete }))
     }
 
     /// Parses the fields shared by all patches that are not plain bugs.
-    fn parse_tests(&mut self) -> Result<Vec<Filter>> {
-        self.required("Varies")?;
+    fn parse_tests(&mut self) -> Result<Vec<TestFilter>> {
+        self.required_field("Varies")?;
         let filter = |word: &str| {
             let (binary, text) = word.split_once(':').unwrap_or((word, ""));
-            Filter { binary: binary.to_owned(), text: text.to_owned() }
+            TestFilter { binary: binary.to_owned(), text: text.to_owned() }
         };
-        Ok(self.required("Tests")?.split_whitespace().map(filter).collect())
+        Ok(self.required_field("Tests")?.split_whitespace().map(filter).collect())
     }
 }
 
 /// Finds the switches in a diff: lines such as `split!(state, breaks "vote-log");` and calls such
 /// as `breaks("paxos:3")`.
-fn parse_splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
+fn parse_switches(diff: &str, missed: &str) -> Result<Vec<Switch>> {
     let missed: Vec<&str> = missed.split_whitespace().collect();
-    let mut splits: Vec<Split> = Vec::new();
+    let mut splits: Vec<Switch> = Vec::new();
     let mut add = |name: &str, label| {
         if splits.iter().all(|split| split.name != name) {
-            let is_missed = missed.contains(&name);
-            splits.push(Split { name: name.to_owned(), label, is_missed, test: None });
+            let is_known_miss = missed.contains(&name);
+            splits.push(Switch { name: name.to_owned(), label, is_known_miss, test: None });
         }
     };
     for line in diff.lines().filter_map(|line| line.strip_prefix('+')).map(str::trim) {
         let rules = line.split("breaks(\"").skip(1).filter_map(|rest| rest.split('"').next());
-        rules.for_each(|rule| add(rule, Label::BreaksRule));
+        rules.for_each(|rule| add(rule, Effect::BreaksRule));
         if line.starts_with("split!(") {
             match line.split('"').collect::<Vec<_>>()[..] {
-                [start, name, _] if start.ends_with(", breaks ") => add(name, Label::Breaks),
-                [start, name, _] if start.ends_with(", harmless ") => add(name, Label::Harmless),
+                [start, name, _] if start.ends_with(", breaks ") => add(name, Effect::Harmful),
+                [start, name, _] if start.ends_with(", harmless ") => add(name, Effect::Harmless),
                 _ => bail!("`{line}` lacks a name or the label breaks or harmless"),
             }
         }
@@ -232,15 +231,15 @@ fn parse_splits(diff: &str, missed: &str) -> Result<Vec<Split>> {
 
 /// Parses `BUG in TEST...` into one switch per test. This also declares a bug that the diff enables
 /// only through `has_bug`.
-fn assign_test(splits: &mut Vec<Split>, line: &str) -> Result<()> {
+fn assign_test(splits: &mut Vec<Switch>, line: &str) -> Result<()> {
     let (name, tests) = line.split_once(" in ").context("the form is `BUG in TEST`")?;
     let name = name.trim().to_owned();
     let position = splits.iter().position(|split| split.name == name).unwrap_or(splits.len());
     if position == splits.len() {
-        splits.push(Split {
+        splits.push(Switch {
             name: name.clone(),
-            label: Label::Breaks,
-            is_missed: false,
+            label: Effect::Harmful,
+            is_known_miss: false,
             test: None,
         });
     }
@@ -248,7 +247,7 @@ fn assign_test(splits: &mut Vec<Split>, line: &str) -> Result<()> {
     if split.test.is_some() {
         bail!("{name} has a test already");
     }
-    let with_test = |test: &str| Split { test: Some(test.to_owned()), ..split.clone() };
+    let with_test = |test: &str| Switch { test: Some(test.to_owned()), ..split.clone() };
     splits.splice(position..=position, tests.split_whitespace().map(with_test));
     Ok(())
 }

@@ -128,8 +128,8 @@ impl Args {
     /// Returns the filter. It shows the topics of `--just` without those of `--ignore`.
     pub(crate) fn filter(&self) -> Filter {
         Filter {
-            just: self.just.clone(),
-            ignore: self.ignore.clone(),
+            include: self.just.clone(),
+            exclude: self.ignore.clone(),
             from: self.from.unwrap_or(Timestamp::START),
             to: self.to.unwrap_or(Timestamp::END),
         }
@@ -153,7 +153,7 @@ fn after_help() -> String {
          dslogs latest -c 5 -j LOG1,LOG2\n  \
          dslogs latest --command 7\n  \
          dslogs latest --export perfetto > run.pftrace",
-        topic::list()
+        topic::help_text()
     )
 }
 

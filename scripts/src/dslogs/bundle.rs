@@ -78,7 +78,6 @@ fn modified_time(folder: &Path) -> Option<SystemTime> {
     std::fs::metadata(folder.join(FACTS)).and_then(|data| data.modified()).ok()
 }
 
-/// Returns the newest `*/latest`.
 fn newest_latest_link() -> Option<PathBuf> {
     let links = std::fs::read_dir(".").ok()?.flatten().map(|entry| {
         let name = PathBuf::from(entry.file_name());
@@ -98,12 +97,12 @@ impl Bundle {
         Ok(Bundle { folder, metadata: Facts::parse(&text)?, siblings })
     }
 
-    pub(crate) fn log(&self) -> PathBuf {
+    pub(crate) fn log_path(&self) -> PathBuf {
         self.folder.join(LOG)
     }
 
     /// Opens the trace. Returns `None` if there is none, because the test ran in real time.
-    pub(crate) fn trace(&self) -> io::Result<Option<BufReader<Source>>> {
+    pub(crate) fn open_trace(&self) -> io::Result<Option<BufReader<Source>>> {
         match Source::open(&self.folder.join(TRACE)) {
             Ok(file) => Ok(Some(BufReader::with_capacity(1 << 16, file))),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
@@ -121,7 +120,7 @@ impl Bundle {
         seed.as_ref().map_or(test.clone(), |seed| format!("{test} {seed}"))
     }
 
-    pub(crate) fn message(&self) -> &str {
+    pub(crate) fn failure_message(&self) -> &str {
         self.metadata.message.as_deref().unwrap_or_default()
     }
 
@@ -139,12 +138,12 @@ impl Bundle {
         (ended.as_nanos() as u64).saturating_sub(whole.max(length))
     }
 
-    pub(crate) fn servers(&self) -> usize {
+    pub(crate) fn server_count(&self) -> usize {
         self.metadata.servers.unwrap_or(0).min(super::groups::MAX_SERVERS)
     }
 
     /// Reads the names of the servers from `servers.txt`, skipping unnamed servers.
-    pub(crate) fn names(&self) -> io::Result<Vec<(usize, String)>> {
+    pub(crate) fn server_names(&self) -> io::Result<Vec<(usize, String)>> {
         let path = self.folder.join(SERVERS);
         let text = match std::fs::read(&path) {
             Ok(text) => String::from_utf8_lossy(&text).into_owned(),
@@ -159,7 +158,7 @@ impl Bundle {
     }
 
     /// Returns the lines that say which bundle is shown, and which others there are.
-    pub(crate) fn listing(&self) -> Vec<String> {
+    pub(crate) fn folder_listing(&self) -> Vec<String> {
         let age = |time: SystemTime| HumanDuration(time.elapsed().unwrap_or_default());
         let line =
             |(time, folder): &DatedFolder| format!("{}, {} old", escaped_name(folder), age(*time));
@@ -179,9 +178,10 @@ impl Bundle {
 
     /// Returns the time and the message of the failure, for the end of the log. A recorded
     /// MapReduce job may have succeeded.
-    pub(crate) fn failure(&self) -> Option<(Timestamp, String)> {
+    pub(crate) fn failure_line(&self) -> Option<(Timestamp, String)> {
         let tenths = self.metadata.time_s? * 10_000.0;
-        let text = truncate_middle(self.message().lines().next().unwrap_or("without a message"));
+        let text =
+            truncate_middle(self.failure_message().lines().next().unwrap_or("without a message"));
         Some((Timestamp(tenths.round() as u64), format!("the test fails: {text}")))
     }
 
@@ -196,7 +196,9 @@ impl Bundle {
         }
         failed.extend(thread.iter().map(|thread| format!(" in thread {thread}")));
         let mut lines = vec![failed];
-        lines.extend(self.message().lines().map(|line| format!("    {}", truncate_middle(line))));
+        lines.extend(
+            self.failure_message().lines().map(|line| format!("    {}", truncate_middle(line))),
+        );
         lines.extend(place.iter().map(|place| format!("    at {place}")));
         lines.extend(warning.iter().map(|warning| format!("    warning: {warning}")));
         lines.extend(replay.iter().map(|replay| format!("    {replay}")));
@@ -225,7 +227,7 @@ fn invalid_data(text: &str) -> io::Error {
 mod tests {
     use super::*;
 
-    fn bundle(json: &str) -> (tempfile::TempDir, PathBuf) {
+    fn write_bundle(json: &str) -> (tempfile::TempDir, PathBuf) {
         let temp = tempfile::tempdir().expect("the system can create a folder");
         let folder = temp.path().join("x_2A-0x2a");
         std::fs::create_dir(&folder).expect("the folder can be created");
@@ -233,7 +235,7 @@ mod tests {
         (temp, folder)
     }
 
-    const JSON: &str = r#"{"format":1,"package":"raft","test":"election::x_2A","title":null,
+    const BUNDLE_JSON: &str = r#"{"format":1,"package":"raft","test":"election::x_2A","title":null,
         "seed":"0x2a","clock":"virtual","verdict":"failed","message":"no\nleader",
         "place":"a.rs:1:2","thread":"'main' #0","time_s":1.5,"virtual_s":1.5,"hash":"0x1",
         "servers":3,"warning":"another trace","replay":"LAB_SEED=0x2a cargo test",
@@ -241,7 +243,7 @@ mod tests {
 
     #[test]
     fn the_header_says_what_failed() {
-        let (_temp, folder) = bundle(JSON);
+        let (_temp, folder) = write_bundle(BUNDLE_JSON);
         let LogSource::Bundle(bundle) = find(&folder).expect("the path has a bundle") else {
             panic!("no bundle")
         };
@@ -257,14 +259,14 @@ mod tests {
             ]
         );
         assert_eq!(
-            (bundle.servers(), bundle.trace().expect("the trace opens").is_none()),
+            (bundle.server_count(), bundle.open_trace().expect("the trace opens").is_none()),
             (3, true)
         );
     }
 
     #[test]
     fn latest_may_be_a_file_with_the_name_of_the_bundle() {
-        let (temp, _) = bundle(JSON);
+        let (temp, _) = write_bundle(BUNDLE_JSON);
         std::fs::write(temp.path().join(LATEST), "x_2A-0x2a").expect("there is room");
         for path in [temp.path(), &temp.path().join(LATEST)] {
             assert!(matches!(find(path), Ok(LogSource::Bundle(_))), "{path:?}");
@@ -274,7 +276,7 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn a_folder_of_bundles_means_its_latest() {
-        let (temp, folder) = bundle(JSON);
+        let (temp, folder) = write_bundle(BUNDLE_JSON);
         assert!(find(temp.path()).is_err());
         std::os::unix::fs::symlink("x_2A-0x2a", temp.path().join(LATEST))
             .expect("the link can be created");
@@ -287,7 +289,7 @@ mod tests {
     #[cfg(unix)]
     #[test]
     fn the_other_bundles_are_listed_newest_first() {
-        let (temp, folder) = bundle(JSON);
+        let (temp, folder) = write_bundle(BUNDLE_JSON);
         std::os::unix::fs::symlink("x_2A-0x2a", temp.path().join(LATEST))
             .expect("the link can be created");
         for minutes in 1..=7 {
@@ -298,7 +300,7 @@ mod tests {
             file.set_modified(time).expect("the time can be set");
         }
         let listing = |path: &Path| match find(path).expect("the path has a bundle") {
-            LogSource::Bundle(bundle) => bundle.listing(),
+            LogSource::Bundle(bundle) => bundle.folder_listing(),
             LogSource::Log(_) => panic!("no bundle"),
         };
         let lines = listing(temp.path());
@@ -323,7 +325,7 @@ mod tests {
             (r#"{"format":2}"#.to_owned(), "the bundle has format 2, not 1"),
             (r#"{"format":1}"#.to_owned(), "cannot parse bundle.json: missing field"),
         ] {
-            let (_temp, folder) = bundle(&json);
+            let (_temp, folder) = write_bundle(&json);
             let error = find(&folder).expect_err("the format is rejected").to_string();
             assert!(error.contains(expected), "{error}");
         }

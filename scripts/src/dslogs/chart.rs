@@ -20,7 +20,7 @@ use super::filter::Filter;
 use super::findings::findings;
 use super::printer::Printer;
 use super::step::{Step, StepKind};
-use super::timeline::{Content, Row, Timeline};
+use super::timeline::{Row, RowKind, Timeline};
 use super::timestamp::Timestamp;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub(crate) enum Resolution {
 
 impl Resolution {
     /// Returns the width, in cells, of the time and the gap in front of the columns.
-    pub(crate) fn margin(self) -> usize {
+    pub(crate) fn margin_width(self) -> usize {
         self.format_margin(0, Some(0)).len() + 2
     }
 
@@ -49,7 +49,7 @@ impl Resolution {
     }
 
     /// Returns the heading above time and gap.
-    fn title(self) -> String {
+    fn margin_heading(self) -> String {
         match self {
             Resolution::TenthMillis => format!("{:>9} {:>10}", "time", "gap"),
             Resolution::Micros => format!("{:>11} {:>12}", "time", "gap"),
@@ -70,7 +70,7 @@ pub(crate) fn print<W: Write>(
     let count = servers.len();
     printer.print_note(&format!("entry #{index}{of} on {count} servers; time in s, gap in ms"))?;
     printer.print_note("")?;
-    printer.print_column_heads(&resolution.title(), servers.clone())?;
+    printer.print_column_heads(&resolution.margin_heading(), servers.clone())?;
     let mut last = None;
     let wanted = |row: &Row| filter.accepts(row.topic(), Timestamp::from_micros(row.from));
     for row in timeline.rows().into_iter().filter(wanted) {
@@ -91,19 +91,19 @@ fn print_row<W: Write>(
 ) -> io::Result<()> {
     let topic = row.topic();
     match &row.content {
-        Content::TestActions(texts) => {
+        RowKind::TestActions(texts) => {
             let text = texts.join(", ") + &repeat_suffix(row, texts.len(), resolution);
             // Add spaces, so that the text starts at the first column.
             printer.print_full_width(&format!("{margin}  "), topic, text.as_bytes())
         }
-        Content::Step(step) => {
+        RowKind::Step(step) => {
             printer.print_in_column(margin, step.server, topic, describe_step(step).as_bytes())
         }
-        Content::Mention(mention) => {
+        RowKind::Mention(mention) => {
             let text = mention.text.clone() + &repeat_suffix(row, 1, resolution);
             printer.print_in_column(margin, mention.server, topic, text.as_bytes())
         }
-        Content::Sends { server, to } => {
+        RowKind::Sends { server, to } => {
             let peers: Vec<String> = to.iter().map(|server| format!("S{server}")).collect();
             let text =
                 format!("sends to {}{}", peers.join(" "), repeat_suffix(row, to.len(), resolution));

@@ -18,7 +18,6 @@ use super::trace;
 #[derive(Debug, Default)]
 pub(crate) struct EventCollector {
     events: Vec<(u64, Event)>,
-    /// The kinds of steps that the trace has.
     traced_kinds: BTreeSet<StepKind>,
     /// Whether there is a trace. It has all actions of the test.
     has_trace: bool,
@@ -46,7 +45,7 @@ impl EventCollector {
             match Line::parse(&reading::undecorated(&text)) {
                 Line::Debug(line) => self.read_line(&line, groups),
                 Line::Seed(line) => seeds.extend_from_slice(line),
-                Line::Foreign(_) => {}
+                Line::Other(_) => {}
             }
         }
         Ok(seeds)
@@ -74,7 +73,7 @@ impl EventCollector {
         self.events.sort_by_key(|(time, _)| *time);
         for (time, event) in self.events {
             match event {
-                Event::Step(step) => groups.add(time, step),
+                Event::Step(step) => groups.add_step(time, step),
                 Event::Mention(mention) => groups.add_mention(time, mention),
                 Event::TestAction(text) => groups.add_action(time, text),
             }

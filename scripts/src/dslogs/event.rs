@@ -6,11 +6,9 @@ use super::topic::Topic;
 /// An event in the history of a log entry.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Event {
-    /// A step of a server.
     Step(Step),
     /// Another debug line of a server that mentions the entry.
     Mention(Mention),
-    /// An action of the test, as text.
     TestAction(String),
 }
 

@@ -14,7 +14,7 @@ use clap::ValueEnum;
 
 use super::bundle::Bundle;
 use super::error::Error;
-use calls::Excerpt;
+use calls::SubTrace;
 
 /// A format of another viewer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -39,9 +39,9 @@ pub(super) fn export(
 ) -> Result<(), Error> {
     let run = || {
         let no_trace = "the bundle has no trace; in real time, only MapReduce jobs have one";
-        let trace = bundle.trace().map_err(Error::Input)?;
+        let trace = bundle.open_trace().map_err(Error::Input)?;
         let trace = trace.ok_or_else(|| Error::NotFound(no_trace.to_owned()))?;
-        Excerpt::read(trace, wanted).map_err(Error::Input)
+        SubTrace::read(trace, wanted).map_err(Error::Input)
     };
     let written = match format {
         Format::Perfetto => perfetto::write(&run()?, out),
@@ -55,7 +55,7 @@ pub(super) fn export(
 #[cfg(test)]
 pub(crate) mod tests {
     /// S1 calls S0, which votes; the reply to a second call is lost.
-    pub(crate) const TRACE: &str = r#"
+    pub(crate) const SAMPLE_TRACE: &str = r#"
 {"t":1000,"thread":1,"name":"S1 \"x\"","server":1,"kind":"send","end":1,"call":1,"bytes":9,"to":0}
 {"t":1000,"thread":1,"server":1,"kind":"request","call":1,"text":"Raft.RequestVote {\"term\":1}"}
 {"t":2000,"thread":2,"server":0,"kind":"deliver","to":0,"call":1,"bytes":9}

@@ -8,9 +8,8 @@ use super::topic::Topic;
 #[derive(Debug)]
 pub(crate) struct Filter {
     /// The topics to show; all, if the list is empty.
-    pub(crate) just: Vec<Topic>,
-    /// The topics to hide.
-    pub(crate) ignore: Vec<Topic>,
+    pub(crate) include: Vec<Topic>,
+    pub(crate) exclude: Vec<Topic>,
     /// The first time to show.
     pub(crate) from: Timestamp,
     /// The last time to show.
@@ -25,8 +24,8 @@ impl Filter {
 
     /// Returns whether to show an event with this topic at this time.
     pub(crate) fn accepts(&self, topic: Topic, timestamp: Timestamp) -> bool {
-        (self.just.is_empty() || self.just.contains(&topic))
-            && !self.ignore.contains(&topic)
+        (self.include.is_empty() || self.include.contains(&topic))
+            && !self.exclude.contains(&topic)
             && self.in_time_range(timestamp)
     }
 
@@ -46,7 +45,7 @@ pub(crate) struct FilterMonitor<'a> {
 
 impl<'a> FilterMonitor<'a> {
     pub(crate) fn new(filter: &'a Filter) -> Self {
-        let mut unseen_topics = [&filter.just[..], &filter.ignore].concat();
+        let mut unseen_topics = [&filter.include[..], &filter.exclude].concat();
         unseen_topics.retain(|topic| !topic.is_standard());
         FilterMonitor { filter, unseen_topics, has_debug_lines: false, shows_debug_lines: false }
     }
@@ -84,7 +83,7 @@ mod tests {
     fn topics_and_times_apply_only_to_debug_lines() {
         let vote = topic::parse("VOTE").expect("the topic is known");
         let filter =
-            Filter { just: vec![vote], ignore: vec![], from: Timestamp(10), to: Timestamp(20) };
+            Filter { include: vec![vote], exclude: vec![], from: Timestamp(10), to: Timestamp(20) };
         for (text, shown) in [
             ("000009 VOTE S0 early", false),
             ("000010 VOTE S0 first", true),

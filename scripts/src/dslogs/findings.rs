@@ -36,7 +36,7 @@ fn report_divergence(timeline: &Timeline) -> Option<String> {
 /// Returns which servers applied the entry of each term.
 fn appliers_by_term(timeline: &Timeline) -> BTreeMap<u64, BTreeSet<usize>> {
     let mut terms: BTreeMap<u64, BTreeSet<usize>> = BTreeMap::new();
-    for step in steps(timeline, StepKind::Apply) {
+    for step in steps_of_kind(timeline, StepKind::Apply) {
         if let Some(term) = step.term {
             terms.entry(term).or_default().insert(step.server);
         }
@@ -46,7 +46,7 @@ fn appliers_by_term(timeline: &Timeline) -> BTreeMap<u64, BTreeSet<usize>> {
 
 /// Reports that more than one command was started at the index.
 fn report_overwrites(timeline: &Timeline) -> Option<String> {
-    let starts: Vec<String> = steps(timeline, StepKind::Start)
+    let starts: Vec<String> = steps_of_kind(timeline, StepKind::Start)
         .map(|step| match step.term {
             Some(term) => format!("in T{term} by S{}", step.server),
             None => format!("by S{}", step.server),
@@ -113,7 +113,7 @@ fn report_latency(timeline: &Timeline) -> Option<String> {
         step.kind == StepKind::Start && *time <= committed && !other
     };
     let (started, _) = timeline.steps().rfind(before)?;
-    let mut text = format!("From start to commit: {}", milliseconds(committed - started));
+    let mut text = format!("From start to commit: {}", format_millis(committed - started));
     // A restarted server applies the entry again, so only its first apply counts.
     let mut applied = BTreeMap::new();
     for (time, step) in timeline.steps().filter(|(_, step)| step.kind == StepKind::Apply) {
@@ -121,18 +121,18 @@ fn report_latency(timeline: &Timeline) -> Option<String> {
     }
     if let Some(last) = applied.values().max() {
         let servers = applied.keys().copied().collect();
-        let last = milliseconds(last.saturating_sub(started));
+        let last = format_millis(last.saturating_sub(started));
         text.push_str(&format!("; to the last apply by {}: {last}", list_servers(&servers)));
     }
     text.push('.');
     Some(text)
 }
 
-fn milliseconds(micros: u64) -> String {
+fn format_millis(micros: u64) -> String {
     format!("{:.1} ms", micros as f64 / 1e3)
 }
 
-fn steps(timeline: &Timeline, kind: StepKind) -> impl Iterator<Item = &Step> {
+fn steps_of_kind(timeline: &Timeline, kind: StepKind) -> impl Iterator<Item = &Step> {
     timeline.steps().map(|(_, step)| step).filter(move |step| step.kind == kind)
 }
 
@@ -152,7 +152,7 @@ mod tests {
     fn analyse(lines: &[(u64, &str)]) -> Vec<String> {
         let mut timeline = Timeline::new(7, 0);
         for &(time, text) in lines {
-            timeline.add(time, Step::parse(text.as_bytes()).expect(text));
+            timeline.add_step(time, Step::parse(text.as_bytes()).expect(text));
         }
         findings(&timeline)
     }

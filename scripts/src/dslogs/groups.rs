@@ -63,9 +63,9 @@ impl Groups {
         }
     }
 
-    pub(crate) fn add(&mut self, time: u64, step: Step) {
+    pub(crate) fn add_step(&mut self, time: u64, step: Step) {
         if step.server.max(step.to.unwrap_or(0)) < MAX_SERVERS {
-            self.timeline(step.server).add(time, step);
+            self.timeline(step.server).add_step(time, step);
         }
     }
 
@@ -101,14 +101,14 @@ impl Groups {
 
     /// Returns the name and the timeline of the requested group, or of the only group
     /// that has the entry. The error lists the groups to choose from.
-    pub(crate) fn choose(mut self) -> Result<(String, Timeline), String> {
+    pub(crate) fn select_group(mut self) -> Result<(String, Timeline), String> {
         if let Some(name) = &self.requested {
             return match self.timelines.remove_entry(name) {
                 Some((name, timeline)) if !timeline.is_empty() => Ok((name, timeline)),
                 Some((name, timeline)) => {
                     Err(self.not_found_message(&format!(" of {name}"), [&timeline]))
                 }
-                None => Err(format!("no group {name}; {}", self.choices(|_| true))),
+                None => Err(format!("no group {name}; {}", self.format_choices(|_| true))),
             };
         }
         let has_entry = |timeline: &Timeline| !timeline.is_empty();
@@ -120,7 +120,7 @@ impl Groups {
                 Ok(self.timelines.remove_entry(&name.clone()).expect("the group was just found"))
             }
             _ => {
-                let choices = self.choices(has_entry);
+                let choices = self.format_choices(has_entry);
                 Err(format!("several groups have an entry #{}; {choices}", self.index))
             }
         }
@@ -142,7 +142,7 @@ impl Groups {
     }
 
     /// Lists the names that `--group` accepts.
-    fn choices(&self, among: impl Fn(&Timeline) -> bool) -> String {
+    fn format_choices(&self, among: impl Fn(&Timeline) -> bool) -> String {
         let choice = |(name, timeline): (&String, &Timeline)| {
             let (first, last) = (timeline.servers.start, timeline.servers.end.saturating_sub(1));
             match name.as_str() {
@@ -175,9 +175,9 @@ mod tests {
             groups.read_boot_line(format!("S{server} boots as {name}, incarnation 1").as_bytes());
         }
         for line in ["S1 starts #7 in T1", "S2 starts #7 in T4", "S2 sends #7..#9 to S3"] {
-            groups.add(1, Step::parse(line.as_bytes()).expect(line));
+            groups.add_step(1, Step::parse(line.as_bytes()).expect(line));
         }
-        groups.choose()
+        groups.select_group()
     }
 
     #[test]

@@ -67,7 +67,7 @@ impl Input {
     }
 
     /// Returns whether the next read may block, because no complete line is buffered.
-    pub(crate) fn is_about_to_wait(&self) -> bool {
+    pub(crate) fn may_block(&self) -> bool {
         !self.reader.buffer().contains(&b'\n')
     }
 

@@ -15,11 +15,10 @@ const MIN_WIDTH: usize = 6;
 
 pub(crate) const MAX_COLUMNS: usize = 100;
 
-/// The columns of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Columns {
     pub(crate) count: usize,
-    pub(crate) first: usize,
+    pub(crate) first_server: usize,
     /// The number of cells in front of the columns, for times.
     pub(crate) margin: usize,
 }
@@ -37,7 +36,7 @@ impl Columns {
     /// Returns the position of a server's message on a page of this width. Adds columns
     /// if there is no column for this server yet.
     pub(crate) fn position(&mut self, peer: usize, page_width: usize) -> Position {
-        let column = peer.saturating_sub(self.first).min(MAX_COLUMNS - 1);
+        let column = peer.saturating_sub(self.first_server).min(MAX_COLUMNS - 1);
         self.count = self.count.max(column + 1);
         let pitch = page_width.saturating_sub(self.margin) / self.count;
         let width = pitch.saturating_sub(1).max(MIN_WIDTH);
@@ -50,16 +49,16 @@ mod tests {
     use super::*;
 
     fn columns(count: usize) -> Columns {
-        Columns { count, first: 0, margin: 0 }
+        Columns { count, first_server: 0, margin: 0 }
     }
 
     #[test]
     fn all_columns_have_the_same_width() {
         assert_eq!(columns(5).position(0, 100), Position { indent: 0, width: 19 });
         assert_eq!(columns(5).position(3, 100), Position { indent: 60, width: 19 });
-        let mut with_time = Columns { count: 5, first: 0, margin: 8 };
+        let mut with_time = Columns { count: 5, first_server: 0, margin: 8 };
         assert_eq!(with_time.position(4, 108), Position { indent: 88, width: 19 });
-        let mut from_third = Columns { first: 3, ..with_time };
+        let mut from_third = Columns { first_server: 3, ..with_time };
         assert_eq!(from_third.position(7, 108), Position { indent: 88, width: 19 });
     }
 

@@ -3,14 +3,13 @@
 use super::timestamp::Timestamp;
 use super::topic::Topic;
 
-/// A line of the input.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Line<'a> {
     Debug(DebugLine<'a>),
     /// The line in which a test process prints its seed, including the line end.
     Seed(&'a [u8]),
     /// Any other line, with its line end: output of the test, of Cargo or of a panic.
-    Foreign(&'a [u8]),
+    Other(&'a [u8]),
 }
 
 /// A debug line, such as `012345 VOTE S1 votes for S2`.
@@ -30,10 +29,10 @@ impl Line<'_> {
     pub(crate) fn parse(text: &[u8]) -> Line<'_> {
         // cargo-nextest indents the output of tests.
         let content = strip_line_end(text).trim_ascii_start();
-        match DebugLine::parse(content).or_else(|| DebugLine::after_any_prefix(content)) {
+        match DebugLine::parse(content).or_else(|| DebugLine::parse_after_prefix(content)) {
             Some(line) => Line::Debug(line),
-            None if is_seed(content) => Line::Seed(text),
-            None => Line::Foreign(text),
+            None if is_seed_line(content) => Line::Seed(text),
+            None => Line::Other(text),
         }
     }
 }
@@ -47,7 +46,7 @@ pub(crate) fn strip_line_end(text: &[u8]) -> &[u8] {
 impl DebugLine<'_> {
     /// Finds a debug line after an unknown prefix, such as that of `journalctl` or `grep -n`.
     /// Requires a standard topic and a server, so that no filter hides other text by mistake.
-    fn after_any_prefix(content: &[u8]) -> Option<DebugLine<'_>> {
+    fn parse_after_prefix(content: &[u8]) -> Option<DebugLine<'_>> {
         let starts = (1..content.len()).filter(|&at| b" \t:]".contains(&content[at - 1]));
         let mut lines = starts.filter_map(|at| DebugLine::parse(&content[at..]));
         lines.find(|line| line.topic.is_standard() && line.peer.is_some())
@@ -56,7 +55,7 @@ impl DebugLine<'_> {
     fn parse(content: &[u8]) -> Option<DebugLine<'_>> {
         // The time has at least six digits. Six digits are enough for 100 seconds; longer
         // runs print more.
-        let count = leading_digits(content);
+        let count = count_leading_digits(content);
         let digits = std::str::from_utf8(&content[..count]).ok().filter(|_| count >= 6)?;
         let time = Timestamp(digits.parse().ok()?);
         let rest = content[count..].strip_prefix(b" ")?.trim_ascii_start();
@@ -74,7 +73,7 @@ impl DebugLine<'_> {
     }
 }
 
-fn leading_digits(text: &[u8]) -> usize {
+fn count_leading_digits(text: &[u8]) -> usize {
     text.iter().take_while(|byte| byte.is_ascii_digit()).count()
 }
 
@@ -83,7 +82,7 @@ fn leading_digits(text: &[u8]) -> usize {
 /// not name a server.
 pub(crate) fn leading_peer(message: &[u8]) -> Option<usize> {
     let text = message.strip_prefix(b"S")?;
-    let (digits, rest) = text.split_at(leading_digits(text));
+    let (digits, rest) = text.split_at(count_leading_digits(text));
     if rest.first().is_some_and(u8::is_ascii_alphabetic) {
         return None;
     }
@@ -91,7 +90,7 @@ pub(crate) fn leading_peer(message: &[u8]) -> Option<usize> {
 }
 
 /// Returns whether this is a line like `seed 0x2a (virtual clock)`.
-fn is_seed(content: &[u8]) -> bool {
+fn is_seed_line(content: &[u8]) -> bool {
     let seed = content.strip_prefix(b"seed 0x").and_then(|rest| rest.strip_suffix(b" clock)"));
     let Some(seed) = seed else { return false };
     let digits = seed.strip_suffix(b" (virtual").or_else(|| seed.strip_suffix(b" (real"));
@@ -102,7 +101,7 @@ fn is_seed(content: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    fn debug(text: &str) -> DebugLine<'_> {
+    fn parse_debug(text: &str) -> DebugLine<'_> {
         match Line::parse(text.as_bytes()) {
             Line::Debug(line) => line,
             other => panic!("{text:?} is {other:?}"),
@@ -111,7 +110,7 @@ mod tests {
 
     #[test]
     fn a_debug_line_has_five_parts() {
-        let line = debug("012345 VOTE S1 votes [x] for S2\n");
+        let line = parse_debug("012345 VOTE S1 votes [x] for S2\n");
         assert_eq!((line.time, line.peer), (Timestamp(12_345), Some(1)));
         assert_eq!(Some(line.topic), Topic::from_name(b"VOTE"));
         assert_eq!(line.message, b"S1 votes [x] for S2");
@@ -123,15 +122,15 @@ mod tests {
             [("ELEC", "ELEC"), ("Timer", "TIMER"), ("ae  ", "AE"), ("[HB]", "HB"), (" LOG:", "LOG")]
         {
             let text = format!("000200 {word} S1 gives up");
-            let DebugLine { topic, peer, message, .. } = debug(&text);
+            let DebugLine { topic, peer, message, .. } = parse_debug(&text);
             assert_eq!((topic.name(), peer, message), (name, Some(1), &b"S1 gives up"[..]));
         }
     }
 
     #[test]
     fn long_times_and_both_line_ends_are_parsed() {
-        assert_eq!(debug("12345678 INFO S0 late").time, Timestamp(12_345_678));
-        assert_eq!(debug("000000 INFO S0 \r\n").message, b"S0 ");
+        assert_eq!(parse_debug("12345678 INFO S0 late").time, Timestamp(12_345_678));
+        assert_eq!(parse_debug("000000 INFO S0 \r\n").message, b"S0 ");
     }
 
     #[test]
@@ -147,7 +146,7 @@ mod tests {
             ("S99999999999999999999 x", None),
             ("", None),
         ] {
-            assert_eq!(debug(&format!("000001 TEST {message}\n")).peer, peer, "{message:?}");
+            assert_eq!(parse_debug(&format!("000001 TEST {message}\n")).peer, peer, "{message:?}");
         }
     }
 
@@ -166,9 +165,9 @@ mod tests {
             "expected 100000 INFO lines\n",
             "99999999999999999999999 VOTE S1 more than 64 bits\n",
         ] {
-            assert_eq!(Line::parse(text.as_bytes()), Line::Foreign(text.as_bytes()), "{text:?}");
+            assert_eq!(Line::parse(text.as_bytes()), Line::Other(text.as_bytes()), "{text:?}");
         }
-        assert_eq!(Line::parse(b"\xff\xfe\n"), Line::Foreign(b"\xff\xfe\n"));
+        assert_eq!(Line::parse(b"\xff\xfe\n"), Line::Other(b"\xff\xfe\n"));
     }
 
     #[test]
@@ -178,7 +177,7 @@ mod tests {
         }
         for text in ["seed 0x2a; to run it again:", "seed 0x (real clock)", "seed 0xg (real clock)"]
         {
-            assert_eq!(Line::parse(text.as_bytes()), Line::Foreign(text.as_bytes()));
+            assert_eq!(Line::parse(text.as_bytes()), Line::Other(text.as_bytes()));
         }
     }
 }

@@ -8,7 +8,7 @@ use super::layout::Columns;
 use super::line::{DebugLine, Line, strip_line_end};
 use super::timestamp::Timestamp;
 use super::topic::{self, Topic};
-use super::wrap::Wrap;
+use super::wrap::WrappedLines;
 use printing::escape;
 
 /// The output settings.
@@ -18,7 +18,7 @@ pub(crate) struct Style {
     /// front of the message.
     pub(crate) colour: bool,
     /// Whether the lines in columns have times.
-    pub(crate) time: bool,
+    pub(crate) shows_time: bool,
     /// Whether dslogs escapes control characters in every line, not only in messages.
     /// This is needed on a terminal, which would execute control characters. A file
     /// should contain them unchanged.
@@ -29,9 +29,9 @@ pub(crate) struct Style {
 
 impl Style {
     /// Returns the number of cells that the label in front of a column takes.
-    pub(crate) fn margin(self) -> usize {
+    pub(crate) fn margin_width(self) -> usize {
         let mut label = String::new();
-        self.write_label(&mut label, self.time, Timestamp::START, Topic::test());
+        self.write_label(&mut label, self.shows_time, Timestamp::START, Topic::test());
         label.len()
     }
 
@@ -77,7 +77,7 @@ impl ColourCodes {
     }
 
     fn for_topic(&self, topic: Topic) -> Option<&str> {
-        self.0.get(topic.colour()).map(String::as_str)
+        self.0.get(topic.colour_index()).map(String::as_str)
     }
 }
 
@@ -107,15 +107,15 @@ impl<W: Write> Printer<W> {
                 self.print_debug_line(line)
             }
             Line::Seed(text) => self.print_unchanged(text),
-            Line::Foreign(text) => {
-                self.begin_foreign(text)?;
+            Line::Other(text) => {
+                self.print_separator(text)?;
                 self.print_unchanged(text)
             }
         }
     }
 
     /// Prints the separator above a block of lines that are not debug lines.
-    fn begin_foreign(&mut self, text: &[u8]) -> io::Result<()> {
+    fn print_separator(&mut self, text: &[u8]) -> io::Result<()> {
         let begins = !std::mem::replace(&mut self.in_non_debug_block, true);
         if begins && !self.saw_panic {
             writeln!(self.out, "{:#<width$}", "", width = self.style.width)?;
@@ -143,7 +143,7 @@ impl<W: Write> Printer<W> {
         let peer = line.peer.filter(|_| self.columns.is_some() && !line.topic.is_test());
         let mut label = std::mem::take(&mut self.label);
         label.clear();
-        let time = self.style.time || peer.is_none();
+        let time = self.style.shows_time || peer.is_none();
         self.style.write_label(&mut label, time, line.time, line.topic);
         if let (Some(columns), Some(_)) = (&mut self.columns, peer)
             && !line.topic.is_standard()
@@ -172,7 +172,7 @@ impl<W: Write> Printer<W> {
         let position = columns.position(peer, self.style.width);
         self.text.clear();
         escape(message, ' ', &mut self.text);
-        for row in Wrap::new(&self.text, position.width) {
+        for row in WrappedLines::new(&self.text, position.width) {
             // Write a space after the label, even if the label is too long for the margin.
             let min_gap = usize::from(!label.is_empty() && !label.ends_with(' '));
             self.out.write_all(label.as_bytes())?;
@@ -263,9 +263,10 @@ fn write_line(out: &mut impl Write, code: Option<&str>, text: &str) -> io::Resul
 mod tests {
     use super::*;
 
-    const PLAIN: Style = Style { colour: false, time: false, escape_all: false, width: 29 };
+    const PLAIN_STYLE: Style =
+        Style { colour: false, shows_time: false, escape_all: false, width: 29 };
 
-    fn printed(columns: Option<Columns>, style: Style, log: &str) -> String {
+    fn render(columns: Option<Columns>, style: Style, log: &str) -> String {
         let mut printer = Printer::new(Vec::new(), columns, style);
         for line in log.split_inclusive('\n') {
             printer.print(&Line::parse(line.as_bytes())).expect("a vector takes all bytes");
@@ -273,23 +274,23 @@ mod tests {
         String::from_utf8(printer.out).expect("the text is UTF-8")
     }
 
-    fn in_columns(count: usize, time: bool, log: &str) -> String {
-        let style = Style { time, ..PLAIN };
-        printed(Some(Columns { count, first: 0, margin: style.margin() }), style, log)
+    fn render_in_columns(count: usize, time: bool, log: &str) -> String {
+        let style = Style { shows_time: time, ..PLAIN_STYLE };
+        render(Some(Columns { count, first_server: 0, margin: style.margin_width() }), style, log)
     }
 
     #[test]
     fn without_columns_there_are_times() {
         let log = "000001 VOTE S1 votes\n000002 TEST S1 crash\n000003 INFO x";
         let expected = "  0.0001s VOTE S1 votes\n  0.0002s TEST S1 crash\n  0.0003s INFO x\n";
-        assert_eq!(printed(None, PLAIN, log), expected);
+        assert_eq!(render(None, PLAIN_STYLE, log), expected);
     }
 
     #[test]
     fn with_columns_messages_are_wrapped() {
         let log = "000001 VOTE S0 votes for S1\n000002 VOTE S2 gets it all\n";
         assert_eq!(
-            in_columns(3, false, log),
+            render_in_columns(3, false, log),
             "VOTE S0\n     votes\n     for S1\n\
              VOTE                 S2 gets\n                     it all\n"
         );
@@ -299,7 +300,7 @@ mod tests {
     fn only_the_first_row_has_a_label() {
         let log = "000001 VOTE S0 votes for S1\n12345678 TERM S1 x\n";
         assert_eq!(
-            in_columns(2, true, log),
+            render_in_columns(2, true, log),
             "  0.0001s VOTE S0\n               votes\n               for S1\n\
              1234.5678s TERM       S1 x\n"
         );
@@ -310,7 +311,7 @@ mod tests {
         let log = "000001 TEST S1 starts as a new incarnation\n000002 WARN no server's own text\n";
         let expected = "  0.0001s TEST S1 starts as a new incarnation\n  \
                         0.0002s WARN no server's own text\n";
-        assert_eq!(in_columns(3, false, log), expected);
+        assert_eq!(render_in_columns(3, false, log), expected);
     }
 
     #[test]
@@ -321,7 +322,7 @@ mod tests {
             "seed 0x1 (virtual clock)\n{separator}\none\ntwo\n  0.0001s VOTE S0 v\n\
              {separator}\nthree"
         );
-        assert_eq!(printed(None, PLAIN, log), expected);
+        assert_eq!(render(None, PLAIN_STYLE, log), expected);
     }
 
     #[test]
@@ -329,14 +330,14 @@ mod tests {
         let log = "panic: x\n  frame\n000001 VOTE S0 v\nexit status 2\n";
         let expected =
             format!("{}\npanic: x\n  frame\n  0.0001s VOTE S0 v\nexit status 2\n", "#".repeat(29));
-        assert_eq!(printed(None, PLAIN, log), expected);
+        assert_eq!(render(None, PLAIN_STYLE, log), expected);
     }
 
     #[test]
     fn each_topic_has_its_colour() {
-        let style = Style { colour: true, ..PLAIN };
+        let style = Style { colour: true, ..PLAIN_STYLE };
         let expected = "\x1b[38;2;103;160;178m  0.0001s S0 v\x1b[0m\n";
-        assert_eq!(printed(None, style, "000001 VOTE S0 v\n"), expected);
+        assert_eq!(render(None, style, "000001 VOTE S0 v\n"), expected);
     }
 
     #[test]
@@ -344,12 +345,12 @@ mod tests {
         let log = "000001 VOTE S0 \x1b[2J\n\x1b]0;title\x07\r\n";
         let separator = "#".repeat(29);
         assert_eq!(
-            printed(None, PLAIN, log),
+            render(None, PLAIN_STYLE, log),
             format!("  0.0001s VOTE S0 \\x1b[2J\n{separator}\n\x1b]0;title\x07\r\n")
         );
-        let style = Style { escape_all: true, ..PLAIN };
+        let style = Style { escape_all: true, ..PLAIN_STYLE };
         assert_eq!(
-            printed(None, style, log),
+            render(None, style, log),
             format!("  0.0001s VOTE S0 \\x1b[2J\n{separator}\n\\x1b]0;title\\x07\r\n")
         );
     }

@@ -42,14 +42,14 @@ const STEP_KINDS: [(StepKind, &str, &str, &[u8]); 8] = [
 ];
 
 impl StepKind {
-    fn row(self) -> &'static (StepKind, &'static str, &'static str, &'static [u8]) {
+    fn table_row(self) -> &'static (StepKind, &'static str, &'static str, &'static [u8]) {
         let row = STEP_KINDS.iter().find(|(kind, ..)| *kind == self);
         row.expect("every kind has a row")
     }
 
     /// Returns the verb for the step in debug lines, such as `saves`.
     pub(crate) fn verb(self) -> &'static str {
-        self.row().1
+        self.table_row().1
     }
 
     /// Returns the kind of step for a kind of event, if the event is a step.
@@ -57,15 +57,14 @@ impl StepKind {
         STEP_KINDS.iter().find(|(_, _, known, _)| *known == event).map(|(kind, ..)| *kind)
     }
 
-    /// Returns the kinds of events that are steps.
     #[cfg(test)]
-    pub(crate) fn events() -> impl Iterator<Item = &'static str> {
+    pub(crate) fn trace_event_kinds() -> impl Iterator<Item = &'static str> {
         STEP_KINDS.iter().map(|(_, _, event, _)| *event)
     }
 
     /// Returns the topic of the debug lines for this kind.
     pub(crate) fn topic(self) -> Topic {
-        Topic::from_name(self.row().3).expect("the table names known topics")
+        Topic::from_name(self.table_row().3).expect("the table names known topics")
     }
 
     /// Returns whether the step also covers all earlier entries.
@@ -80,7 +79,6 @@ impl StepKind {
 /// An action of one server on a range of entries.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Step {
-    /// The server that takes the step.
     pub(crate) server: usize,
     pub(crate) kind: StepKind,
     pub(crate) first: u64,
@@ -108,7 +106,6 @@ impl Step {
         Some(step)
     }
 
-    /// Returns whether the step covers this entry.
     pub(crate) fn covers(&self, index: u64) -> bool {
         index <= self.last && (self.kind.is_cumulative() || self.first <= index)
     }

@@ -17,7 +17,7 @@ pub(crate) struct Timeline {
     pub(crate) servers: Range<usize>,
     events: Vec<(u64, Event)>,
     /// For each server and kind of step: the last entry that the server's latest step of
-    /// this kind covers. With this entry, `is_new` recognizes repetitions.
+    /// this kind covers. With this entry, `newly_covers_entry` recognizes repetitions.
     last_covered: BTreeMap<(usize, StepKind), u64>,
     /// The first and the last entry that steps cover.
     index_range: Option<(u64, u64)>,
@@ -31,15 +31,17 @@ pub(crate) struct Row {
     /// The time of the row's last event.
     pub(crate) until: u64,
     pub(crate) count: u64,
-    pub(crate) content: Content,
+    pub(crate) content: RowKind,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Content {
-    /// A step of a server.
+pub(crate) enum RowKind {
     Step(Step),
     /// Consecutive sends of the leader `server` to the receivers `to`.
-    Sends { server: usize, to: BTreeSet<usize> },
+    Sends {
+        server: usize,
+        to: BTreeSet<usize>,
+    },
     /// A debug line that mentions the entry. It may come several times in succession.
     Mention(Mention),
     /// Consecutive actions of the test: the last action for each server.
@@ -61,7 +63,7 @@ impl Timeline {
 
     /// Adds a step if it covers the entry. The steps of a server must be added in order.
     /// Times are in microseconds.
-    pub(crate) fn add(&mut self, time: u64, mut step: Step) {
+    pub(crate) fn add_step(&mut self, time: u64, mut step: Step) {
         // The term of a step is the term of its last entry. Other entries of the step may
         // have other terms, so drop the term for them.
         step.term = step.term.filter(|_| step.last == self.index);
@@ -69,7 +71,7 @@ impl Timeline {
         step.to.into_iter().for_each(|to| self.add_server(to));
         let (low, high) = self.index_range.unwrap_or((step.first, step.last));
         self.index_range = Some((low.min(step.first), high.max(step.last)));
-        if !self.is_new(&step) {
+        if !self.newly_covers_entry(&step) {
             return;
         }
         match self.duplicate_start(&step) {
@@ -99,7 +101,7 @@ impl Timeline {
     /// Returns whether a step covers the entry and is not a repetition. For example, a commit of #8
     /// also commits #7, so a later commit of #9 is a repetition for #7. But a restarted server may
     /// begin again with a commit of #3. Then its next commit of #9 is new for #7.
-    fn is_new(&mut self, step: &Step) -> bool {
+    fn newly_covers_entry(&mut self, step: &Step) -> bool {
         let last_covered =
             self.last_covered.insert((step.server, step.kind), step.last).unwrap_or(0);
         step.covers(self.index) && !(step.kind.is_cumulative() && last_covered >= self.index)
@@ -125,7 +127,6 @@ impl Timeline {
         self.index_range
     }
 
-    /// Returns the steps, each with its time.
     pub(crate) fn steps(&self) -> impl DoubleEndedIterator<Item = (u64, &Step)> {
         self.events.iter().filter_map(|(time, event)| match event {
             Event::Step(step) => Some((*time, step)),
@@ -143,12 +144,12 @@ impl Timeline {
         let mut rows: Vec<Row> = Vec::new();
         for &(time, ref event) in &events[first..end] {
             if let Some(row) = rows.last_mut()
-                && row.content.add(event)
+                && row.content.try_merge(event)
             {
                 row.until = time;
                 row.count += 1;
             } else {
-                rows.push(Row { from: time, until: time, count: 1, content: Content::new(event) });
+                rows.push(Row { from: time, until: time, count: 1, content: RowKind::new(event) });
             }
         }
         rows
@@ -158,37 +159,37 @@ impl Timeline {
 impl Row {
     pub(crate) fn topic(&self) -> Topic {
         match &self.content {
-            Content::Step(step) => step.kind.topic(),
-            Content::Sends { .. } => StepKind::Send.topic(),
-            Content::Mention(mention) => mention.topic,
-            Content::TestActions(_) => Topic::test(),
+            RowKind::Step(step) => step.kind.topic(),
+            RowKind::Sends { .. } => StepKind::Send.topic(),
+            RowKind::Mention(mention) => mention.topic,
+            RowKind::TestActions(_) => Topic::test(),
         }
     }
 }
 
-impl Content {
+impl RowKind {
     /// Returns the content of a row with only this event.
-    fn new(event: &Event) -> Content {
+    fn new(event: &Event) -> RowKind {
         match event {
             Event::Step(Step { kind: StepKind::Send, server, to, .. }) => {
-                Content::Sends { server: *server, to: to.iter().copied().collect() }
+                RowKind::Sends { server: *server, to: to.iter().copied().collect() }
             }
-            Event::Step(step) => Content::Step(step.clone()),
-            Event::Mention(mention) => Content::Mention(mention.clone()),
-            Event::TestAction(text) => Content::TestActions(vec![text.clone()]),
+            Event::Step(step) => RowKind::Step(step.clone()),
+            Event::Mention(mention) => RowKind::Mention(mention.clone()),
+            Event::TestAction(text) => RowKind::TestActions(vec![text.clone()]),
         }
     }
 
     /// Adds an event. Returns false if the event needs a row of its own.
-    fn add(&mut self, event: &Event) -> bool {
+    fn try_merge(&mut self, event: &Event) -> bool {
         match (self, event) {
-            (Content::Sends { server, to }, Event::Step(step))
+            (RowKind::Sends { server, to }, Event::Step(step))
                 if step.kind == StepKind::Send && step.server == *server =>
             {
                 to.extend(step.to);
             }
-            (Content::Mention(mention), Event::Mention(new)) if mention == new => {}
-            (Content::TestActions(texts), Event::TestAction(text)) => {
+            (RowKind::Mention(mention), Event::Mention(new)) if mention == new => {}
+            (RowKind::TestActions(texts), Event::TestAction(text)) => {
                 let server = |text: &str| line::leading_peer(text.as_bytes());
                 texts
                     .retain(|earlier| server(earlier).is_none() || server(earlier) != server(text));
@@ -208,7 +209,7 @@ mod tests {
         let mut timeline = Timeline::new(index, 0);
         for &(time, text) in lines {
             match Step::parse(text.as_bytes()) {
-                Some(step) => timeline.add(time, step),
+                Some(step) => timeline.add_step(time, step),
                 None => timeline.add_action(time, text.to_owned()),
             }
         }
@@ -218,10 +219,14 @@ mod tests {
     /// Returns each row as a short text.
     fn rows(timeline: &Timeline) -> Vec<String> {
         let text = |Row { from, until, count, content }| match content {
-            Content::Step(step) => format!("{from} S{} {}", step.server, step.kind.verb()),
-            Content::Sends { server, to } => format!("{from}-{until} S{server} to {to:?} {count}x"),
-            Content::Mention(mention) => format!("{from} {} {count}x", mention.text),
-            Content::TestActions(texts) => format!("{from}-{until} {} {count}x", texts.join(", ")),
+            RowKind::Step(step) => format!("{from} S{} {}", step.server, step.kind.verb()),
+            RowKind::Sends { server, to } => {
+                format!("{from}-{until} S{server} to {to:?} {count}x")
+            }
+            RowKind::Mention(mention) => format!("{from} {} {count}x", mention.text),
+            RowKind::TestActions(texts) => {
+                format!("{from}-{until} {} {count}x", texts.join(", "))
+            }
         };
         timeline.rows().into_iter().map(text).collect()
     }

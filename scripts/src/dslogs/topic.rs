@@ -68,13 +68,13 @@ impl Topic {
     }
 
     /// Returns the index of the topic's colour in [`colours`].
-    pub(crate) fn colour(self) -> usize {
+    pub(crate) fn colour_index(self) -> usize {
         self.colour.into()
     }
 
     /// Returns whether this is one of the course's topics.
     pub(crate) fn is_standard(self) -> bool {
-        STANDARD_TOPICS[self.colour()].0 == self.name()
+        STANDARD_TOPICS[self.colour_index()].0 == self.name()
     }
 
     /// Returns whether only `VERBOSE=2` prints the topic: timers, heartbeats and details.
@@ -88,7 +88,6 @@ impl Topic {
     }
 }
 
-/// Returns the colours of the topics.
 pub(crate) fn colours() -> impl Iterator<Item = RgbColor> {
     STANDARD_TOPICS.iter().map(|(_, colour, _)| *colour)
 }
@@ -100,7 +99,7 @@ pub(crate) fn parse(name: &str) -> Result<Topic, String> {
 }
 
 /// Returns the course's topics with their meanings, a line each.
-pub(crate) fn list() -> String {
+pub(crate) fn help_text() -> String {
     let lines = STANDARD_TOPICS.iter().map(|(name, _, meaning)| format!("  {name}  {meaning}"));
     lines.collect::<Vec<_>>().join("\n")
 }
@@ -113,7 +112,7 @@ mod tests {
     fn sixteen_topics_have_their_own_colours() {
         for (name, colour, _) in &STANDARD_TOPICS {
             let topic = parse(name).expect("the name is in the table");
-            assert_eq!(colours().nth(topic.colour()), Some(*colour));
+            assert_eq!(colours().nth(topic.colour_index()), Some(*colour));
             assert_eq!(topic.is_test(), *name == "TEST");
             assert!(topic.is_standard());
         }

@@ -33,17 +33,17 @@ fn convert_event(event: &record::trace::Event) -> Option<Event> {
 mod tests {
     use super::*;
 
-    fn parsed(kind: &str, rest: &str) -> Option<Event> {
+    fn parse(kind: &str, rest: &str) -> Option<Event> {
         let line = format!(
             r#"{{"t":1500,"thread":3,"name":"S1 \"x\"","server":1,"kind":"{kind}"{rest},"site":"a"}}"#
         );
-        first(&line).map(|(time, event)| {
+        first_event(&line).map(|(time, event)| {
             assert_eq!(time, 1500);
             event
         })
     }
 
-    fn first(trace: &str) -> Option<(u64, Event)> {
+    fn first_event(trace: &str) -> Option<(u64, Event)> {
         read(trace.as_bytes()).next().transpose().expect("the trace is in memory")
     }
 
@@ -52,11 +52,11 @@ mod tests {
         let step =
             Step { server: 1, kind: StepKind::Send, first: 5, last: 7, term: None, to: Some(2) };
         let rest = r#","to":2,"prev":4,"first":5,"last":7,"commit":3"#;
-        assert_eq!(parsed("append", rest), Some(Event::Step(step)));
+        assert_eq!(parse("append", rest), Some(Event::Step(step)));
         let step =
             Step { server: 1, kind: StepKind::Apply, first: 7, last: 7, term: Some(3), to: None };
-        assert_eq!(parsed("apply", r#","index":7,"term":3"#), Some(Event::Step(step)));
-        assert_eq!(parsed("crash", r#","peer":2"#), Some(Event::TestAction("S2 crash".to_owned())));
+        assert_eq!(parse("apply", r#","index":7,"term":3"#), Some(Event::Step(step)));
+        assert_eq!(parse("crash", r#","peer":2"#), Some(Event::TestAction("S2 crash".to_owned())));
     }
 
     /// `scripts/tests/dslogs/events.rs` checks `docs/bundle.md` against the crates.
@@ -68,7 +68,7 @@ mod tests {
             let fields = row.and_then(|row| row.split('|').nth(2)).unwrap_or_default();
             names.iter().all(|name| fields.contains(&format!("`{name}`")))
         };
-        for kind in StepKind::events() {
+        for kind in StepKind::trace_event_kinds() {
             assert!(has(kind, &["index"]) || has(kind, &["first", "last"]), "{kind}");
         }
         assert!(has("append", &["to"]));
@@ -77,10 +77,10 @@ mod tests {
 
     #[test]
     fn other_lines_are_skipped() {
-        assert_eq!(parsed("append", r#","to":2,"prev":4,"first":5,"last":4,"commit":3"#), None);
-        assert_eq!(parsed("send", r#","end":2,"to":null"#), None);
-        assert_eq!(parsed("of next year", ""), None);
-        assert_eq!(first(r#"{"t":1500,"thread":3,"server":1,"kind":"start","ind"#), None);
-        assert_eq!(first("no json"), None);
+        assert_eq!(parse("append", r#","to":2,"prev":4,"first":5,"last":4,"commit":3"#), None);
+        assert_eq!(parse("send", r#","end":2,"to":null"#), None);
+        assert_eq!(parse("of next year", ""), None);
+        assert_eq!(first_event(r#"{"t":1500,"thread":3,"server":1,"kind":"start","ind"#), None);
+        assert_eq!(first_event("no json"), None);
     }
 }

@@ -7,15 +7,15 @@ use unicode_width::UnicodeWidthChar;
 /// such a mark the word stays whole and its line becomes too long. Spaces at a break are
 /// left out. An empty text has no lines.
 #[derive(Debug)]
-pub(crate) struct Wrap<'a> {
+pub(crate) struct WrappedLines<'a> {
     rest: &'a str,
     width: usize,
 }
 
-impl<'a> Wrap<'a> {
+impl<'a> WrappedLines<'a> {
     /// Breaks a text into lines of `width` cells.
     pub(crate) fn new(text: &'a str, width: usize) -> Self {
-        Wrap { rest: text, width }
+        WrappedLines { rest: text, width }
     }
 
     /// Returns where the next line ends. If the rest of the text fits on one line, this
@@ -24,14 +24,14 @@ impl<'a> Wrap<'a> {
         // Nearly all text is ASCII. In ASCII text each byte takes one cell, so there is
         // no need to measure the characters.
         let head = &self.rest.as_bytes()[..self.rest.len().min(self.width + 1)];
-        let ascii_end = if head.is_ascii() { self.ascii_end(head) } else { None };
-        ascii_end.unwrap_or_else(|| self.unicode_end())
+        let ascii_end = if head.is_ascii() { self.ascii_line_end(head) } else { None };
+        ascii_end.unwrap_or_else(|| self.unicode_line_end())
     }
 
     /// Returns the end of the next line, for ASCII text with a space in the line. `head`
     /// has the bytes at the start of the text that fit on the line. If the text is longer,
     /// `head` has one more byte: if this byte is a space, the line can end before it.
-    fn ascii_end(&self, head: &[u8]) -> Option<usize> {
+    fn ascii_line_end(&self, head: &[u8]) -> Option<usize> {
         if head.len() <= self.width {
             return Some(head.len());
         }
@@ -39,7 +39,7 @@ impl<'a> Wrap<'a> {
     }
 
     /// Returns the end of the next line, for any text.
-    fn unicode_end(&self) -> usize {
+    fn unicode_line_end(&self) -> usize {
         let (mut cells, mut last_space, mut last_mark) = (0, None, None);
         for (at, character) in self.rest.char_indices() {
             let width = character.width().unwrap_or(0);
@@ -63,7 +63,7 @@ impl<'a> Wrap<'a> {
 
 const BREAK_CHARS: &str = ".,:;=/_-|";
 
-impl<'a> Iterator for Wrap<'a> {
+impl<'a> Iterator for WrappedLines<'a> {
     type Item = &'a str;
 
     fn next(&mut self) -> Option<&'a str> {
@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     fn lines(text: &str, width: usize) -> Vec<&str> {
-        Wrap::new(text, width).collect()
+        WrappedLines::new(text, width).collect()
     }
 
     #[test]
@@ -120,9 +120,9 @@ mod tests {
         let text =
             "   S3 T12 steps  back from 8765 to 5, by Position { index: 3, term: 12345678 } ";
         for width in 0..90 {
-            let mut wrap = Wrap::new(text, width);
+            let mut wrap = WrappedLines::new(text, width);
             while !wrap.rest.is_empty() {
-                assert_eq!(wrap.line_end(), wrap.unicode_end(), "{:?} at {width}", wrap.rest);
+                assert_eq!(wrap.line_end(), wrap.unicode_line_end(), "{:?} at {width}", wrap.rest);
                 wrap.next();
             }
         }

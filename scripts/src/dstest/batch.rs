@@ -13,12 +13,12 @@ use record::FailureKind;
 
 use super::colours::Colours;
 use super::options::Options;
-use super::progress::{Progress, Remaining};
+use super::progress::{Progress, RemainingWork};
 use super::scheduler::{Chunk, NextAction, Policy, Scheduler};
 use crate::runner::logs::LogFolder;
-use crate::runner::results::{Failed, Results, Signature};
+use crate::runner::results::{FailureRecord, FailureSignature, Results};
 use crate::runner::workspace::Test;
-use crate::runner::{Clock, Outcome, Purpose, Run, Runner, Seeds, replay};
+use crate::runner::{Clock, Outcome, Run, RunMode, Runner, Seeds, replay};
 
 /// How often an idle worker checks for a signal, which does not wake it.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -32,7 +32,7 @@ pub(crate) struct Batch<'a> {
     labels: Vec<String>,
     pub(crate) runner: &'a Runner,
     /// The command that repeats a run by hand.
-    pub(crate) replay: &'a replay::Command,
+    pub(crate) replay: &'a replay::CommandBuilder,
     pub(crate) folder: LogFolder,
     pub(crate) progress: Progress,
     pub(crate) colours: Colours,
@@ -47,7 +47,7 @@ struct State {
     results: Results,
     runs_left: u64,
     /// Only the first failures with each signature keep their logs.
-    failure_counts: BTreeMap<Signature, u64>,
+    failure_counts: BTreeMap<FailureSignature, u64>,
     /// An error after which no test can run. It ends the batch.
     fatal_error: Option<io::Error>,
 }
@@ -64,15 +64,15 @@ impl<'a> Batch<'a> {
         options: &'a Options,
         tests: &'a [Test],
         runner: &'a Runner,
-        replay: &'a replay::Command,
+        replay: &'a replay::CommandBuilder,
         folder: LogFolder,
         colours: Colours,
     ) -> Self {
         let results = Results::new(options.clock(), tests);
-        let labels = Vec::from_iter(results.tests.iter().map(|tally| results.label(tally)));
+        let labels = Vec::from_iter(results.tests.iter().map(|tally| results.display_name(tally)));
         let progress = Progress::new(&Vec::from_iter(labels.iter().map(String::as_str)), colours);
         let state = State {
-            scheduler: Scheduler::new(policy(options), tests.len()),
+            scheduler: Scheduler::new(scheduling_policy(options), tests.len()),
             results,
             runs_left: 0,
             failure_counts: BTreeMap::new(),
@@ -100,7 +100,7 @@ impl<'a> Batch<'a> {
         loop {
             self.run_round(first_seeds, done, iter);
             let fatal_error = self.state().fatal_error.is_some();
-            if !self.options.looped || fatal_error || self.runner.stop.requested() {
+            if !self.options.looped || fatal_error || self.runner.stop.is_requested() {
                 break;
             }
             done = done.wrapping_add(iter);
@@ -122,7 +122,7 @@ impl<'a> Batch<'a> {
         for (test, start) in first_seeds.iter().enumerate() {
             let seeds = Seeds { start: start.wrapping_add(done), count: iter };
             let shard = self.options.shard;
-            let seeds = shard.map_or(seeds, |shard| seeds.part(shard.index, shard.count));
+            let seeds = shard.map_or(seeds, |shard| seeds.shard(shard.index, shard.count));
             state.runs_left += seeds.count;
             state.scheduler.add(test, seeds);
             self.progress.add_runs(test, seeds.count);
@@ -130,16 +130,16 @@ impl<'a> Batch<'a> {
         drop(state);
         std::thread::scope(|scope| {
             for _ in 0..self.options.workers() {
-                scope.spawn(|| self.work());
+                scope.spawn(|| self.run_worker());
             }
         });
     }
 
-    fn work(&self) {
+    fn run_worker(&self) {
         while let Some(chunk) = self.take_chunk() {
             let test = &self.tests[chunk.test];
-            match self.runner.run(test, chunk.seeds, self.purpose()) {
-                Ok(outcome) => self.record(chunk, &outcome),
+            match self.runner.run(test, chunk.seeds, self.run_mode()) {
+                Ok(outcome) => self.record_outcome(chunk, &outcome),
                 Err(error) => self.abort(error),
             }
         }
@@ -148,7 +148,7 @@ impl<'a> Batch<'a> {
     /// Waits for the next chunk and returns it. Returns `None` at the end of the batch.
     fn take_chunk(&self) -> Option<Chunk> {
         let mut state = self.state();
-        while !self.runner.stop.requested() {
+        while !self.runner.stop.is_requested() {
             match state.scheduler.next() {
                 NextAction::Run(chunk) => return Some(chunk),
                 NextAction::Done => return None,
@@ -163,15 +163,15 @@ impl<'a> Batch<'a> {
 
     /// Returns the purpose of a process of the batch. Debug lines cost time, so a
     /// process writes them only if dstest may keep the output of this process as a log.
-    fn purpose(&self) -> Purpose<'static> {
+    fn run_mode(&self) -> RunMode<'static> {
         match (self.options.archive, self.options.clock(), self.options.verbose) {
-            (true, _, level) | (false, Clock::Real, level @ 1..) => Purpose::Verbose(level.min(2)),
-            _ => Purpose::Batch,
+            (true, _, level) | (false, Clock::Real, level @ 1..) => RunMode::Verbose(level.min(2)),
+            _ => RunMode::Batch,
         }
     }
 
     /// Adds the outcome of a chunk to the results and keeps logs.
-    fn record(&self, chunk: Chunk, outcome: &Outcome) {
+    fn record_outcome(&self, chunk: Chunk, outcome: &Outcome) {
         let mut failures = outcome.runs.iter().filter_map(|run| run.failure.as_ref());
         if chunk.seeds.count > 1 && failures.any(|it| it.finding.kind == FailureKind::Forged) {
             return self.requeue_unbatched(chunk, outcome);
@@ -187,19 +187,19 @@ impl<'a> Batch<'a> {
         for finished in finished {
             match &finished.run.failure {
                 Some(_) => self.report_failure(chunk.test, outcome, finished),
-                None => self.archive(chunk.test, outcome, &finished),
+                None => self.archive_log(chunk.test, outcome, &finished),
             }
         }
-        outcome.discard();
+        outcome.remove_output();
     }
 
     /// Requeues a chunk with one seed per process, to find the seed that corrupts the report.
     fn requeue_unbatched(&self, chunk: Chunk, outcome: &Outcome) {
         let mut state = self.state();
         state.scheduler.set_batchable(chunk.test, false);
-        state.scheduler.hand_back(chunk, 0, outcome.ended.wall);
+        state.scheduler.return_chunk(chunk, 0, outcome.exit.wall_time);
         self.chunk_returned.notify_all();
-        outcome.discard();
+        outcome.remove_output();
     }
 
     /// Adds the runs of a chunk to the results. Returns the runs whose logs may be kept.
@@ -210,7 +210,7 @@ impl<'a> Batch<'a> {
         if outcome.is_batchable {
             state.scheduler.set_batchable(chunk.test, true);
         }
-        state.scheduler.hand_back(chunk, runs.len() as u64, outcome.ended.wall);
+        state.scheduler.return_chunk(chunk, runs.len() as u64, outcome.exit.wall_time);
         state.runs_left -= runs.len() as u64;
         let mut finished = Vec::new();
         for run in runs {
@@ -219,13 +219,13 @@ impl<'a> Batch<'a> {
                 finished.push(FinishedRun { run: run.clone(), number: state.results.runs() });
             }
         }
-        state.results.tests[chunk.test].add_process(&outcome.ended);
-        let left = Remaining { runs: state.runs_left, time: state.scheduler.time_left() };
+        state.results.tests[chunk.test].add_process(&outcome.exit);
+        let left = RemainingWork { runs: state.runs_left, time: state.scheduler.time_left() };
         self.progress.advance(chunk.test, runs.len() as u64 - failed, failed, left);
         finished
     }
 
-    fn archive(&self, test: usize, outcome: &Outcome, finished: &FinishedRun) {
+    fn archive_log(&self, test: usize, outcome: &Outcome, finished: &FinishedRun) {
         let log = self.folder.log_path(self.tests[test].name(), finished.number);
         if let Err(error) = self.folder.save_log(&outcome.output, &log) {
             self.progress.print_line(&self.colours.yellow(&escaped(&format!("{error:#}"))));
@@ -237,7 +237,7 @@ impl<'a> Batch<'a> {
     fn report_failure(&self, test: usize, outcome: &Outcome, finished: FinishedRun) {
         let FinishedRun { run, number } = finished;
         let tested = &self.tests[test];
-        let mut failed = self.replay.failed(tested, run.clone());
+        let mut failed = self.replay.failure_record(tested, run.clone());
         let mut text = format!("Failed test {} - ", self.colours.red(&self.labels[test]));
         if self.should_keep_log(&failed) {
             let log = self.folder.log_path(tested.name(), number);
@@ -253,7 +253,7 @@ impl<'a> Batch<'a> {
     }
 
     /// Counts a failure by its signature, and returns whether to keep its log.
-    fn should_keep_log(&self, failed: &Failed) -> bool {
+    fn should_keep_log(&self, failed: &FailureRecord) -> bool {
         let mut state = self.state();
         let kept = state.failure_counts.entry(failed.signature()).or_default();
         *kept += 1;
@@ -268,10 +268,10 @@ impl<'a> Batch<'a> {
         outcome: &Outcome,
         run: &Run,
         log: PathBuf,
-        failed: &mut Failed,
+        failed: &mut FailureRecord,
     ) -> String {
         let mut lines = Vec::new();
-        let is_simulated = self.options.clock() == Clock::Virtual && !run.was_real();
+        let is_simulated = self.options.clock() == Clock::Virtual && !run.used_real_clock();
         let replayed = is_simulated && !self.runner.stop.interrupted();
         let bundles = self.bundle_folder(test);
         let test = &self.tests[test];
@@ -326,7 +326,7 @@ impl<'a> Batch<'a> {
         let is_unfinished = again.runs.first().is_none_or(|it| replay::lacks_report(run, it));
         let output = if is_unfinished { &outcome.output } else { &again.output };
         let kept = self.folder.save_log(output, log).map(|()| warning);
-        again.discard();
+        again.remove_output();
         kept
     }
 
@@ -341,7 +341,7 @@ impl<'a> Batch<'a> {
     }
 }
 
-fn policy(options: &Options) -> Policy {
+fn scheduling_policy(options: &Options) -> Policy {
     Policy {
         sequential: options.sequential,
         unbatched: options.clock() == Clock::Real || options.archive,

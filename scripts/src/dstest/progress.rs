@@ -24,7 +24,7 @@ const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 const PRINT_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Remaining {
+pub(crate) struct RemainingWork {
     pub(crate) runs: u64,
     /// An estimate of the time left, if there is one yet.
     pub(crate) time: Option<Duration>,
@@ -36,7 +36,7 @@ pub(crate) enum Progress {
     /// Bars that are redrawn in place.
     Bars(Bars),
     /// A line every few seconds.
-    Lines(Mutex<Lines>),
+    Lines(Mutex<LineProgress>),
 }
 
 impl Progress {
@@ -45,7 +45,7 @@ impl Progress {
         if io::stdout().is_terminal() && io::stderr().is_terminal() {
             Progress::Bars(Bars::new(tests, colours))
         } else {
-            Progress::Lines(Mutex::new(Lines::new()))
+            Progress::Lines(Mutex::new(LineProgress::new()))
         }
     }
 
@@ -57,7 +57,7 @@ impl Progress {
     }
 
     /// Counts runs of a test that have ended.
-    pub(crate) fn advance(&self, test: usize, passed: u64, failed: u64, left: Remaining) {
+    pub(crate) fn advance(&self, test: usize, passed: u64, failed: u64, left: RemainingWork) {
         match self {
             Progress::Bars(bars) => bars.advance(test, passed + failed, failed, left.time),
             Progress::Lines(lines) => {
@@ -70,7 +70,7 @@ impl Progress {
     /// Writes a line that stays on the screen when the bars are removed.
     pub(crate) fn print_line(&self, line: &str) {
         match self {
-            Progress::Bars(bars) => bars.all.suspend(|| print_line(line)),
+            Progress::Bars(bars) => bars.multi_bar.suspend(|| print_line(line)),
             Progress::Lines(_) => print_line(line),
         }
     }
@@ -82,7 +82,7 @@ impl Progress {
             bars.rows.iter().chain([&bars.total]).for_each(ProgressBar::finish_and_clear);
             // Ignore an error: `clear` fails only if the terminal is closed, and then
             // there are no bars to remove.
-            let _ = bars.all.clear();
+            let _ = bars.multi_bar.clear();
         }
     }
 }
@@ -107,11 +107,11 @@ pub(crate) fn check_output() -> Result<()> {
 /// A bar for all runs, and a row with a bar for each test.
 #[derive(Debug)]
 pub(crate) struct Bars {
-    all: MultiProgress,
+    multi_bar: MultiProgress,
     total: ProgressBar,
     rows: Vec<ProgressBar>,
     colours: Colours,
-    failed: Mutex<Vec<u64>>,
+    failures: Mutex<Vec<u64>>,
 }
 
 impl Bars {
@@ -127,7 +127,7 @@ impl Bars {
             bar
         };
         let rows = tests.iter().map(row).collect();
-        Bars { all, total, rows, colours, failed: Mutex::new(vec![0; tests.len()]) }
+        Bars { multi_bar: all, total, rows, colours, failures: Mutex::new(vec![0; tests.len()]) }
     }
 
     fn add_runs(&self, test: usize, runs: u64) {
@@ -141,11 +141,11 @@ impl Bars {
 
     fn advance(&self, test: usize, finished: u64, failed: u64, left: Option<Duration>) {
         let row = &self.rows[test];
-        let mut counts = self.failed.lock().expect("no thread panics while it holds the lock");
+        let mut counts = self.failures.lock().expect("no thread panics while it holds the lock");
         if failed > 0 {
             counts[test] += failed;
             row.set_style(self.row_style("red", SPINNER));
-            row.set_message(self.failures(counts[test]));
+            row.set_message(self.format_failures(counts[test]));
         }
         row.inc(finished);
         if row.length() == Some(row.position()) && row.message().is_empty() {
@@ -159,16 +159,16 @@ impl Bars {
     /// Returns the text to the right of the total bar.
     fn summary(&self, left: Option<Duration>, failed: u64) -> String {
         let left = left.map_or(String::new(), |time| format!(", {:#} left", HumanDuration(time)));
-        if failed == 0 { left } else { format!("{left} {}", self.failures(failed)) }
+        if failed == 0 { left } else { format!("{left} {}", self.format_failures(failed)) }
     }
 
-    fn failures(&self, count: u64) -> String {
+    fn format_failures(&self, count: u64) -> String {
         self.colours.red(&format!("{} failed", HumanCount(count)))
     }
 
     /// Returns the style of a row. If colours are on, the name has this colour.
     fn row_style(&self, colour: &str, mark: &str) -> ProgressStyle {
-        row_style(if self.colours.is_on() { colour } else { "" }, mark)
+        row_style(if self.colours.is_enabled() { colour } else { "" }, mark)
     }
 }
 
@@ -194,29 +194,28 @@ fn row_style(colour: &str, mark: &str) -> ProgressStyle {
     ProgressStyle::with_template(&template).expect("templates with all colours and marks are valid")
 }
 
-/// Progress as lines.
 #[derive(Debug)]
-pub(crate) struct Lines {
+pub(crate) struct LineProgress {
     last_printed: Instant,
     finished: u64,
     failed: u64,
 }
 
-impl Lines {
+impl LineProgress {
     fn new() -> Self {
-        Lines { last_printed: Instant::now(), finished: 0, failed: 0 }
+        LineProgress { last_printed: Instant::now(), finished: 0, failed: 0 }
     }
 
-    fn advance(&mut self, finished: u64, failed: u64, left: Remaining) {
+    fn advance(&mut self, finished: u64, failed: u64, left: RemainingWork) {
         self.finished += finished;
         self.failed += failed;
         if self.last_printed.elapsed() >= PRINT_INTERVAL {
             self.last_printed = Instant::now();
-            printing::error_line!("{}", self.line(left));
+            printing::error_line!("{}", self.format_line(left));
         }
     }
 
-    fn line(&self, left: Remaining) -> String {
+    fn format_line(&self, left: RemainingWork) -> String {
         let all = HumanCount(self.finished + left.runs);
         let (finished, failed) = (HumanCount(self.finished), HumanCount(self.failed));
         let time = left.time.map(|time| format!(", {} left", HumanDuration(time)));
@@ -239,13 +238,13 @@ mod tests {
 
     #[test]
     fn progress_shows_the_time_left_when_it_is_known() {
-        let mut lines = Lines::new();
-        let mut left = Remaining { runs: 4500, time: None };
+        let mut lines = LineProgress::new();
+        let mut left = RemainingWork { runs: 4500, time: None };
         lines.advance(1500, 2, left);
-        assert_eq!(lines.line(left), "1,500/6,000 runs, 2 failed");
+        assert_eq!(lines.format_line(left), "1,500/6,000 runs, 2 failed");
         left.time = Some(Duration::from_secs(60));
-        assert_eq!(lines.line(left), "1,500/6,000 runs, 2 failed, 60 seconds left");
-        let bars = Bars::new(&["a"], Colours::off());
+        assert_eq!(lines.format_line(left), "1,500/6,000 runs, 2 failed, 60 seconds left");
+        let bars = Bars::new(&["a"], Colours::disabled());
         bars.add_runs(0, 2);
         bars.advance(0, 1, 0, left.time);
         assert_eq!(bars.total.message(), ", 60s left");
@@ -255,7 +254,7 @@ mod tests {
 
     #[test]
     fn a_row_is_green_only_without_a_failure() {
-        let bars = Bars::new(&["a", "b"], Colours::off());
+        let bars = Bars::new(&["a", "b"], Colours::disabled());
         bars.add_runs(0, 2);
         bars.add_runs(1, 2);
         bars.advance(0, 2, 0, None);

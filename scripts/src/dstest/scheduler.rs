@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use crate::runner::Seeds;
 
-const CHUNK_SECONDS: f64 = 0.5;
+const TARGET_CHUNK_SECONDS: f64 = 0.5;
 
 /// The runs of one process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -48,30 +48,30 @@ pub(crate) struct Policy {
 struct Queue {
     waiting: VecDeque<Seeds>,
     /// The number of runs in the chunks that workers are running now.
-    running: u64,
-    finished: u64,
+    active_runs: u64,
+    finished_runs: u64,
     /// The total duration of the finished runs.
-    seconds: f64,
+    seconds_spent: f64,
     /// Whether a process may make many runs of this test.
     is_batchable: bool,
 }
 
 impl Queue {
     /// Returns the number of runs that no worker has taken.
-    fn waiting(&self) -> u64 {
+    fn waiting_runs(&self) -> u64 {
         self.waiting.iter().map(|seeds| seeds.count).sum()
     }
 
     /// Returns the mean time of a run. The mean of all runs changes less than that of the
     /// latest chunk, so the estimate of the time left does not jump.
     fn seconds_per_run(&self) -> Option<f64> {
-        (self.finished > 0).then(|| self.seconds / self.finished as f64)
+        (self.finished_runs > 0).then(|| self.seconds_spent / self.finished_runs as f64)
     }
 
     /// Returns the seconds that one worker needs for all runs left. Returns `None` if
     /// runs are left and no run has ended yet.
     fn seconds_left(&self) -> Option<f64> {
-        match self.waiting() + self.running {
+        match self.waiting_runs() + self.active_runs {
             0 => Some(0.0),
             left => self.seconds_per_run().map(|seconds| seconds * left as f64),
         }
@@ -94,7 +94,6 @@ impl Scheduler {
         Scheduler { policy, queues, next_test: 0, running_chunks: 0 }
     }
 
-    /// Adds seeds for a test.
     pub(crate) fn add(&mut self, test: usize, seeds: Seeds) {
         if seeds.count > 0 {
             self.queues[test].waiting.push_back(seeds);
@@ -116,7 +115,7 @@ impl Scheduler {
         if rest.count > 0 {
             queue.waiting.push_front(rest);
         }
-        queue.running += seeds.count;
+        queue.active_runs += seeds.count;
         self.running_chunks += 1;
         NextAction::Run(Chunk { test, seeds })
     }
@@ -127,9 +126,9 @@ impl Scheduler {
             queue.seconds_per_run().filter(|_| queue.is_batchable && !self.policy.unbatched);
         let Some(seconds) = seconds else { return 1 };
         // A number that is too large for the cast becomes `u64::MAX`.
-        let size = (CHUNK_SECONDS / seconds.max(1e-9)) as u64;
+        let size = (TARGET_CHUNK_SECONDS / seconds.max(1e-9)) as u64;
         // Near the end, take fewer seeds, so that the other workers also get some.
-        size.min(queue.waiting().div_ceil(self.policy.workers)).max(1)
+        size.min(queue.waiting_runs().div_ceil(self.policy.workers)).max(1)
     }
 
     /// Records whether a test [is batchable](crate::runner::Outcome::is_batchable).
@@ -138,18 +137,18 @@ impl Scheduler {
     }
 
     /// Takes a chunk back from a worker, which has run the first `ran` seeds.
-    pub(crate) fn hand_back(&mut self, chunk: Chunk, ran: u64, took: Duration) {
+    pub(crate) fn return_chunk(&mut self, chunk: Chunk, ran: u64, took: Duration) {
         assert!(self.running_chunks > 0, "only a chunk that a worker has taken can be handed back");
         self.running_chunks -= 1;
         let queue = &mut self.queues[chunk.test];
-        queue.running -= chunk.seeds.count;
+        queue.active_runs -= chunk.seeds.count;
         let (_, rest) = chunk.seeds.split(ran);
         if rest.count > 0 {
             queue.waiting.push_front(rest);
         }
-        queue.finished += ran;
+        queue.finished_runs += ran;
         // Time without a finished run would distort the mean.
-        queue.seconds += if ran > 0 { took.as_secs_f64() } else { 0.0 };
+        queue.seconds_spent += if ran > 0 { took.as_secs_f64() } else { 0.0 };
     }
 
     /// Estimates the time left. A run of one test can take a thousand times longer
@@ -174,7 +173,7 @@ mod tests {
         scheduler
     }
 
-    fn take(scheduler: &mut Scheduler) -> Chunk {
+    fn take_chunk(scheduler: &mut Scheduler) -> Chunk {
         match scheduler.next() {
             NextAction::Run(chunk) => chunk,
             other => panic!("{other:?} with work left"),
@@ -183,43 +182,43 @@ mod tests {
 
     /// Completes the first run of the next test, and marks the test as batchable.
     fn finish_first_run(scheduler: &mut Scheduler, milliseconds: u64) {
-        let first = take(scheduler);
+        let first = take_chunk(scheduler);
         assert_eq!(first.seeds, Seeds { start: 100, count: 1 });
         scheduler.set_batchable(first.test, true);
-        scheduler.hand_back(first, 1, Duration::from_millis(milliseconds));
+        scheduler.return_chunk(first, 1, Duration::from_millis(milliseconds));
     }
 
     #[test]
     fn tests_take_turns_unless_sequential() {
         let mut turns = scheduler(false, 1, &[20, 20]);
-        assert_eq!([(); 4].map(|()| take(&mut turns).test), [0, 1, 0, 1]);
+        assert_eq!([(); 4].map(|()| take_chunk(&mut turns).test), [0, 1, 0, 1]);
         let mut sequence = scheduler(true, 1, &[2, 2]);
-        assert_eq!([(); 4].map(|()| take(&mut sequence).test), [0, 0, 1, 1]);
+        assert_eq!([(); 4].map(|()| take_chunk(&mut sequence).test), [0, 0, 1, 1]);
     }
 
     #[test]
     fn chunks_take_half_a_second() {
         let mut scheduler = scheduler(false, 2, &[1000]);
         finish_first_run(&mut scheduler, 5);
-        let second = take(&mut scheduler);
+        let second = take_chunk(&mut scheduler);
         assert_eq!(second.seeds, Seeds { start: 101, count: 100 });
-        scheduler.hand_back(second, 100, Duration::from_millis(5045));
-        assert_eq!(take(&mut scheduler).seeds.count, 10, "5050 ms for 101 runs");
+        scheduler.return_chunk(second, 100, Duration::from_millis(5045));
+        assert_eq!(take_chunk(&mut scheduler).seeds.count, 10, "5050 ms for 101 runs");
     }
 
     #[test]
     fn an_unbatchable_test_makes_one_run_per_process() {
         let mut scheduler = scheduler(false, 1, &[1000]);
-        let first = take(&mut scheduler);
-        scheduler.hand_back(first, 1, Duration::ZERO);
-        assert_eq!(take(&mut scheduler).seeds, Seeds { start: 101, count: 1 });
+        let first = take_chunk(&mut scheduler);
+        scheduler.return_chunk(first, 1, Duration::ZERO);
+        assert_eq!(take_chunk(&mut scheduler).seeds, Seeds { start: 101, count: 1 });
     }
 
     #[test]
     fn the_last_chunks_are_smaller() {
         let mut scheduler = scheduler(false, 2, &[1001]);
         finish_first_run(&mut scheduler, 0);
-        assert_eq!(take(&mut scheduler).seeds.count, 500, "half of what is left");
+        assert_eq!(take_chunk(&mut scheduler).seeds.count, 500, "half of what is left");
     }
 
     #[test]
@@ -230,7 +229,7 @@ mod tests {
         assert_eq!(scheduler.time_left(), None, "no run of the other test has ended");
         finish_first_run(&mut scheduler, 1000);
         assert_eq!(scheduler.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
-        take(&mut scheduler);
+        take_chunk(&mut scheduler);
         assert_eq!(scheduler.time_left(), Some(Duration::from_millis((1000 + 6000) / 2)));
     }
 
@@ -238,12 +237,12 @@ mod tests {
     fn seeds_that_did_not_run_are_taken_again() {
         let mut scheduler = scheduler(false, 1, &[5]);
         finish_first_run(&mut scheduler, 0);
-        let chunk = take(&mut scheduler);
+        let chunk = take_chunk(&mut scheduler);
         assert_eq!(scheduler.next(), NextAction::Wait);
-        scheduler.hand_back(chunk, 3, Duration::from_secs(1));
-        let chunk = take(&mut scheduler);
+        scheduler.return_chunk(chunk, 3, Duration::from_secs(1));
+        let chunk = take_chunk(&mut scheduler);
         assert_eq!(chunk.seeds, Seeds { start: 104, count: 1 });
-        scheduler.hand_back(chunk, 1, Duration::from_secs(1));
+        scheduler.return_chunk(chunk, 1, Duration::from_secs(1));
         assert_eq!(scheduler.next(), NextAction::Done);
     }
 }

@@ -5,25 +5,25 @@ use indicatif::HumanCount;
 use printing::{escaped, escaped_name};
 
 use super::colours::Colours;
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::Clock;
-use crate::runner::results::{Failed, FailureGroup, Results, Tally, describe_undecided};
+use crate::runner::results::{FailureGroup, FailureRecord, Results, Tally, describe_undecided};
 use crate::runner::statistics::Moments;
 
 /// The largest number of groups to print. The JSON file has all failures.
-const MAX_GROUPS: usize = 20;
+const MAX_FAILURE_GROUPS: usize = 20;
 
 /// Shown in place of a missing value.
-const UNKNOWN: &str = "-";
+const NO_VALUE: &str = "-";
 
 /// Columns that the course's script does not have.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Column {
     Undecided,
-    Rate,
-    Virtual,
+    FailureRate,
+    VirtualTime,
     Rpcs,
-    Go,
+    GoTime,
 }
 
 /// Returns the table. Like the course's script, it leaves out tests without a finished
@@ -35,19 +35,19 @@ pub(crate) fn table(results: &Results, timing: bool, colours: Colours) -> String
 
 /// Returns the table. If there is a terminal, the table fits its width.
 fn fit_table(results: &Results, timing: bool, colours: Colours, terminal: Option<u16>) -> String {
-    let mut extras = vec![Column::Rate, Column::Virtual, Column::Rpcs, Column::Go];
+    let mut extras = vec![Column::FailureRate, Column::VirtualTime, Column::Rpcs, Column::GoTime];
     if results.clock == Clock::Real {
         // In real time the column `Time` already shows what `Virtual s` would show.
-        extras.retain(|&extra| extra != Column::Virtual);
+        extras.retain(|&extra| extra != Column::VirtualTime);
     }
     if results.tests.iter().all(|tally| tally.go_seconds().is_none()) {
-        extras.retain(|&extra| extra != Column::Go);
+        extras.retain(|&extra| extra != Column::GoTime);
     }
     if results.tests.iter().any(|tally| tally.unknown > 0) {
         extras.insert(0, Column::Undecided);
     }
     loop {
-        let text = with_columns(results, &extras, timing, colours).to_string();
+        let text = build_table(results, &extras, timing, colours).to_string();
         let width = text.lines().next().map_or(0, |border| border.chars().count());
         let fits = terminal.is_none_or(|terminal| width <= usize::from(terminal));
         if fits || extras.pop().is_none() {
@@ -56,7 +56,7 @@ fn fit_table(results: &Results, timing: bool, colours: Colours, terminal: Option
     }
 }
 
-fn with_columns(results: &Results, extras: &[Column], timing: bool, colours: Colours) -> Table {
+fn build_table(results: &Results, extras: &[Column], timing: bool, colours: Colours) -> Table {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_FULL_CONDENSED);
     let mut header = vec!["Test", "Failed", "Total", "Time"];
@@ -64,8 +64,8 @@ fn with_columns(results: &Results, extras: &[Column], timing: bool, colours: Col
     header.extend(["Real", "User", "System"].iter().filter(|_| timing));
     table.set_header(header);
     for tally in results.tests.iter().filter(|tally| tally.runs > 0) {
-        let mut row = row(tally, results.clock, extras, timing);
-        row.insert(0, name(&results.label(tally), tally, colours));
+        let mut row = value_cells(tally, results.clock, extras, timing);
+        row.insert(0, name_cell(&results.display_name(tally), tally, colours));
         table.add_row(row);
     }
     for column in table.column_iter_mut().skip(1) {
@@ -78,31 +78,30 @@ impl Column {
     fn title(self) -> &'static str {
         match self {
             Column::Undecided => "Undecided",
-            Column::Rate => "Rate % (95 %)",
-            Column::Virtual => "Virtual s",
+            Column::FailureRate => "Rate % (95 %)",
+            Column::VirtualTime => "Virtual s",
             Column::Rpcs => "RPCs",
-            Column::Go => "Go s",
+            Column::GoTime => "Go s",
         }
     }
 
-    /// Returns the text for a test in this column.
     fn cell_text(self, tally: &Tally) -> String {
-        let measured = |figure| Some(figure).filter(|_| tally.virtual_s.count() > 0);
+        let metrics = |figure| Some(figure).filter(|_| tally.virtual_s.count() > 0);
         let figure = match self {
             Column::Undecided => Some(tally.unknown.to_string()),
-            Column::Rate => Some(rate(tally)),
-            Column::Virtual if tally.clock == Some(Clock::Real) => None,
-            Column::Virtual => measured(format!("{:.1}", tally.virtual_s.mean())),
-            Column::Rpcs => measured(format!("{:.0}", tally.rpcs.mean())),
-            Column::Go => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
+            Column::FailureRate => Some(format_failure_rate(tally)),
+            Column::VirtualTime if tally.clock == Some(Clock::Real) => None,
+            Column::VirtualTime => metrics(format!("{:.1}", tally.virtual_s.mean())),
+            Column::Rpcs => metrics(format!("{:.0}", tally.rpcs.mean())),
+            Column::GoTime => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
         };
-        figure.unwrap_or_else(|| UNKNOWN.to_owned())
+        figure.unwrap_or_else(|| NO_VALUE.to_owned())
     }
 }
 
-fn name(label: &str, tally: &Tally, colours: Colours) -> Cell {
+fn name_cell(label: &str, tally: &Tally, colours: Colours) -> Cell {
     let name = Cell::new(escaped(label));
-    match (colours.is_on(), tally.failed) {
+    match (colours.is_enabled(), tally.failed) {
         (false, _) => name,
         (true, 0) if tally.unknown > 0 => name.fg(Color::Yellow),
         (true, 0) => name.fg(Color::Green),
@@ -111,7 +110,7 @@ fn name(label: &str, tally: &Tally, colours: Colours) -> Cell {
 }
 
 /// Returns the cells to the right of the name.
-fn row(tally: &Tally, clock: Clock, extras: &[Column], timing: bool) -> Vec<Cell> {
+fn value_cells(tally: &Tally, clock: Clock, extras: &[Column], timing: bool) -> Vec<Cell> {
     let mut row = vec![
         Cell::new(tally.failed),
         Cell::new(tally.runs),
@@ -131,7 +130,7 @@ fn row(tally: &Tally, clock: Clock, extras: &[Column], timing: bool) -> Vec<Cell
 fn mean_and_deviation(time: &Moments, clock: Clock) -> String {
     let (mean, deviation) = (time.mean(), time.deviation());
     match clock {
-        _ if time.count() == 0 => UNKNOWN.to_owned(),
+        _ if time.count() == 0 => NO_VALUE.to_owned(),
         Clock::Real => format!("{mean:.2} ± {deviation:.2}"),
         Clock::Virtual => format!("{:.2} ± {:.2} ms", mean * 1e3, deviation * 1e3),
     }
@@ -145,15 +144,15 @@ fn format_run_time(seconds: f64, clock: Clock) -> String {
 }
 
 /// Returns the percentage of failures with its interval: `0.30 (0.10-0.88)`.
-fn rate(tally: &Tally) -> String {
-    let (low, high) = tally.interval();
-    format!("{:.2} ({:.2}-{:.2})", tally.rate() * 1e2, low * 1e2, high * 1e2)
+fn format_failure_rate(tally: &Tally) -> String {
+    let (low, high) = tally.confidence_interval();
+    format!("{:.2} ({:.2}-{:.2})", tally.failure_rate() * 1e2, low * 1e2, high * 1e2)
 }
 
 /// Returns the line below the table: the totals, and the time that Go would take.
 pub(crate) fn summary(results: &Results) -> String {
     let (runs, failed) = (results.runs(), results.failed());
-    let mut line = format!("{}, {} failed", counted(runs, "run"), HumanCount(failed));
+    let mut line = format!("{}, {} failed", pluralize(runs, "run"), HumanCount(failed));
     line.push_str(&format!(", in {}", format_duration(results.wall_s)));
     let has_other_clock = |tally: &&Tally| tally.clock.is_some_and(|clock| clock != results.clock);
     let (others, usual): (Vec<_>, Vec<_>) = results.tests.iter().partition(has_other_clock);
@@ -162,7 +161,7 @@ pub(crate) fn summary(results: &Results) -> String {
         line.push_str(&format!("; {} of virtual time", format_duration(lab)));
     }
     if let Some(clock) = others.first().and_then(|tally| tally.clock) {
-        let tests = counted(others.len() as u64, "test");
+        let tests = pluralize(others.len() as u64, "test");
         line.push_str(&format!("; {tests} ran with the {} clock", clock.name()));
     }
     let go = |tally: &Tally| tally.go_seconds().map(|seconds| seconds * tally.runs as f64);
@@ -187,35 +186,44 @@ fn format_duration(seconds: f64) -> String {
 }
 
 /// Returns a paragraph for each kind of failure.
-pub(crate) fn groups(results: &Results, colours: Colours) -> Vec<String> {
-    let groups = results.groups();
-    let shown = groups.iter().take(MAX_GROUPS);
-    let mut texts: Vec<String> = shown.map(|group| describe(results, group, colours)).collect();
-    if groups.len() > MAX_GROUPS {
-        texts.push(format!("and {} other kinds of failure", groups.len() - MAX_GROUPS));
+pub(crate) fn format_failure_groups(results: &Results, colours: Colours) -> Vec<String> {
+    let groups = results.failure_groups();
+    let shown = groups.iter().take(MAX_FAILURE_GROUPS);
+    let mut texts: Vec<String> =
+        shown.map(|group| describe_group(results, group, colours)).collect();
+    if groups.len() > MAX_FAILURE_GROUPS {
+        texts.push(format!("and {} other kinds of failure", groups.len() - MAX_FAILURE_GROUPS));
     }
     texts
 }
 
-fn describe(results: &Results, group: &FailureGroup, colours: Colours) -> String {
+fn describe_group(results: &Results, group: &FailureGroup, colours: Colours) -> String {
     let (tally, failed) = group.first;
     let tests: Vec<String> =
         group.tests.iter().map(|(test, count)| format!("{test} {count}")).collect();
-    let first =
-        format!("first seed {:#x} of {}: {}", failed.seed, results.label(tally), failed.replay);
+    let first = format!(
+        "first seed {:#x} of {}: {}",
+        failed.seed,
+        results.display_name(tally),
+        failed.replay
+    );
     let mut lines = vec![
         colours.red(&escaped(&format!("{}x {}", group.count, failed.headline()))),
         escaped(&format!("in {}", tests.join(", "))).into_owned(),
         escaped(&first).into_owned(),
     ];
-    if let Some(Failed { seed, bundle: Some(bundle), .. }) = group.with_bundle {
+    if let Some(FailureRecord { seed, bundle: Some(bundle), .. }) = group.with_bundle {
         lines.push(format!("bundle of seed {seed:#x}: {}", escaped_name(bundle)));
     }
     if let Some(command) = &failed.explain {
         lines.push(format!("a shorter run: {}", escaped(command)));
     }
-    if (1..group.count).contains(&group.logs) {
-        lines.push(format!("{} of {} kept (--keep)", counted(group.logs, "log"), group.count));
+    if (1..group.count).contains(&group.log_count) {
+        lines.push(format!(
+            "{} of {} kept (--keep)",
+            pluralize(group.log_count, "log"),
+            group.count
+        ));
     }
     lines.join("\n    ")
 }
@@ -230,22 +238,22 @@ mod tests {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];
         let tests = names.map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
-        let measured = Some(Metrics { lab_seconds: 3.0, rpcs: 40, ..Metrics::default() });
-        let mut run = Run { seed: 1, seconds: Some(0.002), measured, failure: None };
+        let metrics = Some(Metrics { clock_seconds: 3.0, rpcs: 40, ..Metrics::default() });
+        let mut run = Run { seed: 1, seconds: Some(0.002), metrics, failure: None };
         results.tests[0].add_run(&run);
         run.seconds = Some(0.004);
         results.tests[0].add_run(&run);
         let place = Some("raft/src/log.rs:1:2".to_owned());
         let failure = Failure { finding: Default::default(), message: "oh\nno".to_owned(), place };
-        run = Run { seed: 42, failure: Some(failure), measured: None, ..run };
+        run = Run { seed: 42, failure: Some(failure), metrics: None, ..run };
         results.tests[2].add_run(&run);
-        results.tests[2].add_failure(Failed::new(run, "again".to_owned()));
+        results.tests[2].add_failure(FailureRecord::new(run, "again".to_owned()));
         results
     }
 
     #[test]
     fn each_test_that_ran_has_a_row() {
-        let text = fit_table(&results(), true, Colours::off(), None);
+        let text = fit_table(&results(), true, Colours::disabled(), None);
         for part in [
             "Test",
             "Failed",
@@ -261,7 +269,7 @@ mod tests {
             assert!(text.contains(part), "{part:?} is missing in:\n{text}");
         }
         assert!(!text.contains("not_run_2A"));
-        let text = fit_table(&results(), false, Colours::off(), Some(90));
+        let text = fit_table(&results(), false, Colours::disabled(), Some(90));
         assert!(text.contains("Rate") && !text.contains("System") && !text.contains("Go s"));
     }
 
@@ -279,22 +287,22 @@ mod tests {
     #[test]
     fn control_characters_in_a_failure_are_escaped() {
         let mut results = results();
-        let mut run = Run { seed: 7, seconds: None, measured: None, failure: None };
+        let mut run = Run { seed: 7, seconds: None, metrics: None, failure: None };
         run.failure = Some(Failure {
             finding: Default::default(),
             message: "\x1b[2J\u{9b}".to_owned(),
             place: None,
         });
         results.tests[0].add_run(&run);
-        results.tests[0].add_failure(Failed::new(run, "again".to_owned()));
-        let texts = groups(&results, Colours::off()).concat();
+        results.tests[0].add_failure(FailureRecord::new(run, "again".to_owned()));
+        let texts = format_failure_groups(&results, Colours::disabled()).concat();
         assert!(texts.contains("\\x1b[2J\\u{9b}"), "{texts}");
     }
 
     #[test]
     fn groups_name_the_smallest_seed() {
         assert_eq!(
-            groups(&results(), Colours::off()),
+            format_failure_groups(&results(), Colours::disabled()),
             ["1x oh (at raft/src/log.rs:1:2)\n    in many_elections_2A 1\n    \
               first seed 0x2a of many_elections_2A: again"]
         );

@@ -10,10 +10,10 @@ use record::bundle::{FACTS, Facts, LATEST, PAGE, STEPS, STORY};
 use record::draft::DraftFolder;
 use record::story::{Risk, Story};
 
-use super::search::{Interval, RESOLUTION};
+use super::search::{BISECT_RESOLUTION, CriticalInterval};
 use super::trials::{BundleScope, FailedRun, Trials};
-use crate::files::{self, cannot};
-use crate::plural::counted;
+use crate::files::{self, error_context};
+use crate::plural::pluralize;
 
 const MAX_MESSAGE_LINES: usize = 12;
 
@@ -26,7 +26,7 @@ pub(super) struct RecordedRun<'a> {
     scope: BundleScope,
     metadata: Facts,
     summary: Story,
-    pub(super) interval: Interval,
+    pub(super) interval: CriticalInterval,
 }
 
 impl<'a> RecordedRun<'a> {
@@ -38,9 +38,9 @@ impl<'a> RecordedRun<'a> {
         scope: BundleScope,
         end: Instant,
     ) -> Result<Option<Self>> {
-        let draft = DraftFolder::new(output).with_context(|| cannot("write", output))?;
+        let draft = DraftFolder::new(output).with_context(|| error_context("write", output))?;
         // Ctrl-C ends only the search, so use a new runner that it has not interrupted.
-        let again = Trials::new(end)?.record(&run, draft.path(), scope)?;
+        let again = Trials::new(end)?.record_bundle(&run, draft.path(), scope)?;
         again.map(|run| Self::read(run, draft, scope)).transpose()
     }
 
@@ -48,12 +48,12 @@ impl<'a> RecordedRun<'a> {
         let bundle = run.spec.bundle_path(draft.path());
         let path = bundle.join(FACTS);
         let metadata = fs::read(&path).and_then(|text| Facts::parse(&text));
-        let metadata = metadata.with_context(|| cannot("read", &path))?;
+        let metadata = metadata.with_context(|| error_context("read", &path))?;
         // A run without servers has no trace summary.
         let summary = fs::read(bundle.join(STORY)).ok();
         let summary =
             summary.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
-        let interval = Interval::unknown(&run);
+        let interval = CriticalInterval::whole_run(&run);
         Ok(RecordedRun { run, bundle, draft, scope, metadata, summary, interval })
     }
 
@@ -61,24 +61,28 @@ impl<'a> RecordedRun<'a> {
     pub(super) fn persist(&mut self, output: &Path) -> Result<()> {
         let kept = self.run.spec.bundle_path(output);
         let _ = fs::remove_dir_all(&kept);
-        fs::rename(&self.bundle, &kept).with_context(|| cannot("write", &kept))?;
+        fs::rename(&self.bundle, &kept).with_context(|| error_context("write", &kept))?;
         self.bundle = kept;
         // Move the `latest` link too, unless a different kind of file has that name.
         let [new, old] = [self.draft.path(), output].map(|folder| folder.join(LATEST));
         let kind = |path| fs::symlink_metadata(path).map(|it| it.file_type()).ok();
         if kind(&new).is_some_and(|new| kind(&old).is_none_or(|old| old == new)) {
-            fs::rename(&new, &old).with_context(|| cannot("write", &old))?;
+            fs::rename(&new, &old).with_context(|| error_context("write", &old))?;
         }
         Ok(())
     }
 
     /// Adds the search's results to the bundle, and regenerates its timeline page. The critical
     /// interval is shown only if it contains a step of the trace summary.
-    pub(super) fn add_analysis(&mut self, interval: Interval, risks: Vec<Risk>) -> Result<()> {
+    pub(super) fn add_analysis(
+        &mut self,
+        interval: CriticalInterval,
+        risks: Vec<Risk>,
+    ) -> Result<()> {
         let has_step = |&(from, to): &(u64, u64)| {
             self.summary.steps.iter().any(|step| (from..=to).contains(&step.t))
         };
-        self.summary.deciding = interval.bounds_if_narrow(self.run.time).filter(has_step);
+        self.summary.deciding = interval.bounds_if_narrow(self.run.virtual_time).filter(has_step);
         self.summary.risks = risks;
         self.interval = interval;
         files::write(Some(&self.bundle.join(STORY)), || self.summary.file())?;
@@ -87,15 +91,14 @@ impl<'a> RecordedRun<'a> {
         files::write(Some(&self.bundle.join(PAGE)), || String::from_utf8_lossy(&page).into_owned())
     }
 
-    /// Describes the size of a run in one line.
     pub(super) fn describe_size(run: &FailedRun<'_>) -> String {
-        let (rpcs, faults) = (counted(run.rpcs, "RPC"), counted(run.faults, "fault"));
-        let (test, time) = (run.spec.test.name(), run.time.as_secs_f64());
+        let (rpcs, faults) = (pluralize(run.rpcs, "RPC"), pluralize(run.faults, "fault"));
+        let (test, time) = (run.spec.test.name(), run.virtual_time.as_secs_f64());
         format!("{rpcs}, {faults} and {time:.3} s in {test}")
     }
 
     /// Returns the steps and the failure.
-    pub(super) fn text(&self) -> String {
+    pub(super) fn format_steps(&self) -> String {
         let mut lines = ::story::lines(&self.summary, Length::Whole);
         let message = self.metadata.message.as_deref().unwrap_or_default();
         let mut message =
@@ -110,8 +113,8 @@ impl<'a> RecordedRun<'a> {
             lines.push(format!(
                 "\nThe failure becomes inevitable (>) between {from:.4} and {to:.4} s."
             ));
-        } else if self.interval.inevitable_at <= RESOLUTION
-            && self.interval.inevitable_at < self.run.time
+        } else if self.interval.inevitable_at <= BISECT_RESOLUTION
+            && self.interval.inevitable_at < self.run.virtual_time
         {
             lines.push("\nThe failure is inevitable: other random choices do not avoid it.".into());
         }
@@ -119,7 +122,7 @@ impl<'a> RecordedRun<'a> {
     }
 
     /// Returns the lines that name the page, and what its bundle lacks.
-    pub(super) fn describe_page(&self) -> String {
+    pub(super) fn timeline_hint(&self) -> String {
         let page = self.bundle.join(PAGE);
         let lack = match self.scope {
             BundleScope::Summary => "time ran out before the log and the trace: raise --seconds\n",

@@ -31,7 +31,7 @@ pub(super) struct RunSpec<'a> {
     /// Whether the network loses no messages.
     is_lossless: bool,
     /// The time at which the clients stop, so that the history is checked early.
-    end: Option<Duration>,
+    stop_time: Option<Duration>,
     /// The clients that make no calls.
     idle_clients: Vec<u64>,
     /// Some of [`LIMIT_CHOICES`], with their values.
@@ -63,7 +63,7 @@ impl<'a> RunSpec<'a> {
             skipped_faults,
             injected_faults: None,
             is_lossless: false,
-            end: None,
+            stop_time: None,
             idle_clients,
             limits,
         }
@@ -75,7 +75,7 @@ impl<'a> RunSpec<'a> {
     }
 
     /// Returns a spec whose run is identical until `at`, and is then reseeded.
-    pub(super) fn forked_at(&self, at: Duration) -> Self {
+    pub(super) fn reseeded_at(&self, at: Duration) -> Self {
         let mut spec = self.clone();
         spec.reseed_points.retain(|&(earlier, _)| earlier < at);
         spec.reseed_points.push((at, random_seed()));
@@ -83,13 +83,13 @@ impl<'a> RunSpec<'a> {
     }
 
     /// Returns a spec whose clients stop at this time.
-    pub(super) fn with_end(&self, at: Duration) -> Self {
-        RunSpec { end: Some(at), ..self.clone() }
+    pub(super) fn with_stop_time(&self, at: Duration) -> Self {
+        RunSpec { stop_time: Some(at), ..self.clone() }
     }
 
     /// Returns the time at which the clients stop in a run of this length.
-    pub(super) fn end_or(&self, length: Duration) -> Duration {
-        self.end.map_or(length, |end| end.min(length))
+    pub(super) fn stop_time_or(&self, length: Duration) -> Duration {
+        self.stop_time.map_or(length, |end| end.min(length))
     }
 
     /// Returns a spec with different limits; `length` is the duration of this spec's run. A smaller
@@ -97,9 +97,9 @@ impl<'a> RunSpec<'a> {
     pub(super) fn with_random_limits(&self, length: Duration) -> Self {
         let mut spec = match random_below(2) {
             0 => self.for_test(self.test, length),
-            _ => self.forked_at(random_time_before(length)),
+            _ => self.reseeded_at(random_time_before(length)),
         };
-        spec.end = self.end.map(|_| self.end_or(length) * (1 << random_below(3)));
+        spec.stop_time = self.stop_time.map(|_| self.stop_time_or(length) * (1 << random_below(3)));
         spec.idle_clients.clear();
         spec.sample_limits();
         spec
@@ -119,8 +119,8 @@ impl<'a> RunSpec<'a> {
     /// faults.
     pub(super) fn mutated(&self, goal: Duration, faults: u64) -> Self {
         let mut spec = self.clone();
-        spec.end = self.end.map(|_| goal);
-        match random_below(if self.end.is_some() { 9 } else { 6 }) {
+        spec.stop_time = self.stop_time.map(|_| goal);
+        match random_below(if self.stop_time.is_some() { 9 } else { 6 }) {
             0 | 1 => {
                 return RunSpec {
                     idle_clients: spec.idle_clients,
@@ -128,10 +128,10 @@ impl<'a> RunSpec<'a> {
                 };
             }
             2 if faults > 0 => {
-                spec.skipped_faults.push(random_below(faults + self.skipped_faults.len() as u64))
+                spec.skipped_faults.push(random_below(faults + self.skipped_faults.len() as u64));
             }
-            2..=5 => spec = spec.forked_at(random_time_before(goal)),
-            6 => spec.end = Some(goal - random_time_before(random_time_before(goal))),
+            2..=5 => spec = spec.reseeded_at(random_time_before(goal)),
+            6 => spec.stop_time = Some(goal - random_time_before(random_time_before(goal))),
             _ => {
                 let clients = 1 + random_below(MAX_CLIENTS);
                 spec.idle_clients.extend((0..clients).filter(|_| random_below(3) == 0));
@@ -144,9 +144,10 @@ impl<'a> RunSpec<'a> {
 
     /// Returns a spec for `test` with a new seed. Its end time, if it has one, becomes `goal`.
     pub(super) fn for_test(&self, test: &'a Test, goal: Duration) -> Self {
-        let (end, is_lossless) = (self.end.map(|_| goal), random_below(3) == 0);
+        let (end, is_lossless) = (self.stop_time.map(|_| goal), random_below(3) == 0);
         let limits = self.limits.clone();
-        let mut spec = RunSpec { end, is_lossless, limits, ..RunSpec::new(test, random_seed()) };
+        let mut spec =
+            RunSpec { stop_time: end, is_lossless, limits, ..RunSpec::new(test, random_seed()) };
         if random_below(2) == 0 {
             spec.sample_limits();
         }
@@ -154,11 +155,11 @@ impl<'a> RunSpec<'a> {
     }
 
     /// Returns the value of `LAB_EDITS`, with further edits.
-    pub(super) fn edits(&self, more: &[String]) -> String {
+    pub(super) fn format_edits(&self, more: &[String]) -> String {
         let reseed_points =
             self.reseed_points.iter().map(|(at, seed)| format!("fork:{}:{seed}", at.as_micros()));
         let skipped_faults = self.skipped_faults.iter().map(|fault| format!("skip:{fault}"));
-        let end = self.end.map(|at| format!("end:{}", at.as_micros()));
+        let end = self.stop_time.map(|at| format!("end:{}", at.as_micros()));
         let idle_clients = self.idle_clients.iter().map(|client| format!("mute:{client}"));
         let limits = self.limits.iter().map(|(name, max)| format!("{name}:{max}"));
         let lossless = self.is_lossless.then(|| "lossless".to_owned());
@@ -181,6 +182,6 @@ impl<'a> RunSpec<'a> {
     /// Returns `LAB_EDITS` for the command that repeats a run with this hash.
     pub(super) fn replay_edits(&self, hash: &str) -> String {
         let end = hash.get(hash.len().saturating_sub(8)..).unwrap_or_default();
-        self.edits(&[format!("hash:{end}")])
+        self.format_edits(&[format!("hash:{end}")])
     }
 }

@@ -24,36 +24,36 @@ const TIME_SLACK: Duration = Duration::from_secs(2);
 const SPAWN_COST_RPCS: u64 = 60;
 
 /// A failure counts as inevitable at a time if this many forks at that time all fail.
-const FORKS_PER_POINT: u64 = 20;
+const TRIALS_PER_POINT: u64 = 20;
 
 /// The number of points in time at which the failure's probability is measured.
-const SAMPLE_POINTS: u32 = 8;
+const PROBABILITY_SAMPLE_POINTS: u32 = 8;
 
 /// The bisection stops at an interval of this length.
-pub(super) const RESOLUTION: Duration = Duration::from_micros(500);
+pub(super) const BISECT_RESOLUTION: Duration = Duration::from_micros(500);
 
 const UNPOISONED: &str = "no thread panics with this lock";
 
 /// The critical interval of a run, in which its failure becomes inevitable.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Interval {
+pub(super) struct CriticalInterval {
     /// Some run that is reseeded at this time avoids the failure.
     pub(super) avoidable_at: Duration,
     /// All sampled runs that are reseeded at this time have the failure.
     pub(super) inevitable_at: Duration,
 }
 
-impl Interval {
+impl CriticalInterval {
     /// Returns the interval that is known without a search: the whole run.
-    pub(super) fn unknown(run: &FailedRun<'_>) -> Self {
-        Interval { avoidable_at: Duration::ZERO, inevitable_at: run.time }
+    pub(super) fn whole_run(run: &FailedRun<'_>) -> Self {
+        CriticalInterval { avoidable_at: Duration::ZERO, inevitable_at: run.virtual_time }
     }
 
     /// Returns the bounds in nanoseconds, if the interval is at most a tenth of the run's `length`.
     pub(super) fn bounds_if_narrow(&self, length: Duration) -> Option<(u64, u64)> {
-        let Interval { avoidable_at, inevitable_at } = *self;
+        let CriticalInterval { avoidable_at, inevitable_at } = *self;
         let is_narrow = !avoidable_at.is_zero()
-            && inevitable_at - avoidable_at <= (length / 10).max(RESOLUTION);
+            && inevitable_at - avoidable_at <= (length / 10).max(BISECT_RESOLUTION);
         is_narrow.then_some((avoidable_at.as_nanos() as u64, inevitable_at.as_nanos() as u64))
     }
 }
@@ -99,7 +99,7 @@ pub(super) fn find_failure<'a>(
 
 /// Finds the earliest time at which the clients can stop and still leave a wrong history. A test
 /// may notice a wrong value only much later, or with a check of its own.
-fn earliest_end<'a>(
+fn minimize_stop_time<'a>(
     trials: &Trials,
     original: &FailedRun<'a>,
     deadline: Instant,
@@ -108,12 +108,12 @@ fn earliest_end<'a>(
         return None;
     }
     let (mut right, mut wrong, mut best) =
-        (Duration::ZERO, original.spec.end_or(original.time), None);
-    while wrong - right > RESOLUTION.max(wrong / 50) && trials.has_time(deadline) {
+        (Duration::ZERO, original.spec.stop_time_or(original.virtual_time), None);
+    while wrong - right > BISECT_RESOLUTION.max(wrong / 50) && trials.has_time(deadline) {
         // Short trials are cheap, so approach a late end from below.
         let at = Duration::from_micros((right + wrong).as_micros() as u64 / 2);
         let at = at.min(4 * right + Duration::from_millis(500));
-        match trials.run(&original.spec.with_end(at), NO_TIME_LIMIT) {
+        match trials.run(&original.spec.with_stop_time(at), NO_TIME_LIMIT) {
             Trial::Failed(found) if found.has_wrong_history() && found.fails_like(original) => {
                 (wrong, best) = (at, Some(*found));
             }
@@ -124,13 +124,15 @@ fn earliest_end<'a>(
     }
     // An end time makes the trials of other tests check their histories early too.
     let mut whole = original.clone();
-    whole.spec = original.spec.with_end(original.spec.end_or(original.time + RESOLUTION));
+    whole.spec = original
+        .spec
+        .with_stop_time(original.spec.stop_time_or(original.virtual_time + BISECT_RESOLUTION));
     best.or(Some(whole))
 }
 
 /// Samples the number by which a trial divides the best run's duration: 1, 2, 4 and so on. Each
 /// divisor gets about the same total time, so there are many short trials and few long ones.
-fn sample_divisor(rpcs: u64) -> u32 {
+fn sample_time_divisor(rpcs: u64) -> u32 {
     let parts = (0..20)
         .map(|k| 1 << k)
         .take_while(|&parts| parts == 1 || rpcs / parts >= SPAWN_COST_RPCS / 2);
@@ -152,7 +154,7 @@ pub(super) fn shrink<'a>(
     others: &'a [Test],
     deadline: Instant,
 ) -> FailedRun<'a> {
-    let first = earliest_end(trials, original, deadline).unwrap_or_else(|| original.clone());
+    let first = minimize_stop_time(trials, original, deadline).unwrap_or_else(|| original.clone());
     let (shared, others) = (Mutex::new(first.clone()), Mutex::new(Vec::from_iter(others)));
     // Trials with different limits take longer than most, so budget them by time.
     let [resizing, changing] = [(); 2].map(|()| AtomicU64::new(0));
@@ -161,7 +163,7 @@ pub(super) fn shrink<'a>(
         trials.progress.set_message(format!("the shortest run has {} RPCs", best.rpcs));
         let (found, spent) =
             match MUTATION_TIME_RATIO * resizing.load(Relaxed) < changing.load(Relaxed) {
-                true => (try_limits(trials, &best, deadline), &resizing),
+                true => (try_random_limits(trials, &best, deadline), &resizing),
                 false => (try_mutation(trials, &best, &others), &changing),
             };
         spent.fetch_add(begin.elapsed().as_micros() as u64, Relaxed);
@@ -176,17 +178,18 @@ pub(super) fn shrink<'a>(
 }
 
 /// Tries different numbers of servers, clients and operations, and returns the run if it fails.
-fn try_limits<'a>(
+fn try_random_limits<'a>(
     trials: &Trials,
     best: &FailedRun<'a>,
     deadline: Instant,
 ) -> Option<FailedRun<'a>> {
-    let spec = best.spec.with_random_limits(best.time);
-    let Trial::Failed(found) = trials.run_limited(&spec, 4 * best.time + TIME_SLACK, 2 * best.rpcs)
+    let spec = best.spec.with_random_limits(best.virtual_time);
+    let Trial::Failed(found) =
+        trials.run_limited(&spec, 4 * best.virtual_time + TIME_SLACK, 2 * best.rpcs)
     else {
         return None;
     };
-    let earlier = found.has_wrong_history().then(|| earliest_end(trials, &found, deadline));
+    let earlier = found.has_wrong_history().then(|| minimize_stop_time(trials, &found, deadline));
     Some(earlier.flatten().unwrap_or(*found))
 }
 
@@ -201,15 +204,15 @@ fn try_mutation<'a>(
         let others = others.lock().expect(UNPOISONED);
         others.get(random_below(OTHER_TEST_ODDS * others.len() as u64) as usize).copied()
     };
-    let parts = sample_divisor(best.rpcs);
-    let goal = best.spec.end_or(best.time) / parts;
+    let parts = sample_time_divisor(best.rpcs);
+    let goal = best.spec.stop_time_or(best.virtual_time) / parts;
     let spec = match other {
         Some(test) => best.spec.for_test(test, goal),
         None => best.spec.mutated(goal, best.faults),
     };
     // Calls are not spread evenly, and a run with fewer calls may take longer.
     let calls = best.rpcs.min(2 * best.rpcs / u64::from(parts));
-    match trials.run_limited(&spec, 2 * best.time + TIME_SLACK, calls) {
+    match trials.run_limited(&spec, 2 * best.virtual_time + TIME_SLACK, calls) {
         Trial::Failed(found) => return Some(*found),
         Trial::Unusable(_) => others.lock().expect(UNPOISONED).retain(|&t| Some(t) != other),
         Trial::Passed | Trial::Stopped => {}
@@ -218,24 +221,24 @@ fn try_mutation<'a>(
 }
 
 /// Finds the critical interval by bisection.
-pub(super) fn bisect(trials: &Trials, best: &FailedRun<'_>, deadline: Instant) -> Interval {
+pub(super) fn bisect(trials: &Trials, best: &FailedRun<'_>, deadline: Instant) -> CriticalInterval {
     trials.progress.set_message("finding when the failure becomes inevitable");
-    let mut interval = Interval::unknown(best);
+    let mut interval = CriticalInterval::whole_run(best);
     // Many failures are inevitable from the start, so check that first.
     let mut at = Duration::ZERO;
-    while interval.inevitable_at - interval.avoidable_at > RESOLUTION {
+    while interval.inevitable_at - interval.avoidable_at > BISECT_RESOLUTION {
         let (failed, escaped) = (AtomicU64::new(0), AtomicBool::new(false));
         trials.repeat_on_all_cores(deadline, || {
-            match fails_after_fork(trials, best, at) {
+            match fails_after_reseed(trials, best, at) {
                 Some(true) => _ = failed.fetch_add(1, Relaxed),
                 Some(false) => escaped.store(true, Relaxed),
                 None => {}
             }
-            !escaped.load(Relaxed) && failed.load(Relaxed) < FORKS_PER_POINT
+            !escaped.load(Relaxed) && failed.load(Relaxed) < TRIALS_PER_POINT
         });
         match (escaped.into_inner(), failed.into_inner()) {
             (true, _) => interval.avoidable_at = at,
-            (false, FORKS_PER_POINT..) => interval.inevitable_at = at,
+            (false, TRIALS_PER_POINT..) => interval.inevitable_at = at,
             _ => break,
         }
         at = Duration::from_micros(
@@ -246,17 +249,17 @@ pub(super) fn bisect(trials: &Trials, best: &FailedRun<'_>, deadline: Instant) -
 }
 
 /// Measures how the failure's probability rises, sampling more densely near the critical interval.
-pub(super) fn measure_risks(
+pub(super) fn measure_failure_rates(
     trials: &Trials,
     best: &FailedRun<'_>,
-    interval: &Interval,
+    interval: &CriticalInterval,
     deadline: Instant,
 ) -> Vec<Risk> {
     trials.progress.set_message("measuring the probability of the failure");
-    let Interval { avoidable_at, inevitable_at } = *interval;
+    let CriticalInterval { avoidable_at, inevitable_at } = *interval;
     // If the interval is wide, the rise may be anywhere.
     let last = if avoidable_at > inevitable_at / 2 { avoidable_at } else { inevitable_at };
-    let before = (0..SAMPLE_POINTS - 1).map(|k| last - last / 3_u32.pow(k));
+    let before = (0..PROBABILITY_SAMPLE_POINTS - 1).map(|k| last - last / 3_u32.pow(k));
     let times = before.chain([last, inevitable_at]).map(|t| t.as_micros() as u64);
     let mut risks = Vec::from_iter(times.map(|t| Risk { t: t * 1000, failed: 0, tries: 0 }));
     risks.dedup_by_key(|risk| risk.t);
@@ -265,8 +268,8 @@ pub(super) fn measure_risks(
     trials.repeat_on_all_cores(deadline, || {
         let next = next.fetch_add(1, Relaxed) as usize;
         let at = Duration::from_nanos(risks.lock().expect(UNPOISONED)[next % count].t);
-        let has_room = next < count * FORKS_PER_POINT as usize;
-        if let Some(has_failed) = has_room.then(|| fails_after_fork(trials, best, at)).flatten() {
+        let has_room = next < count * TRIALS_PER_POINT as usize;
+        if let Some(has_failed) = has_room.then(|| fails_after_reseed(trials, best, at)).flatten() {
             let risk = &mut risks.lock().expect(UNPOISONED)[next % count];
             (risk.failed, risk.tries) = (risk.failed + u64::from(has_failed), risk.tries + 1);
         }
@@ -276,8 +279,8 @@ pub(super) fn measure_risks(
 }
 
 /// Returns whether the run still fails if it is reseeded at `at`, or `None` if it hangs or aborts.
-fn fails_after_fork(trials: &Trials, best: &FailedRun<'_>, at: Duration) -> Option<bool> {
-    match trials.run(&best.spec.forked_at(at), 2 * best.time + Duration::from_secs(1)) {
+fn fails_after_reseed(trials: &Trials, best: &FailedRun<'_>, at: Duration) -> Option<bool> {
+    match trials.run(&best.spec.reseeded_at(at), 2 * best.virtual_time + Duration::from_secs(1)) {
         Trial::Failed(found) => Some(found.fails_like(best)),
         Trial::Passed => Some(false),
         Trial::Unusable(_) | Trial::Stopped => None,

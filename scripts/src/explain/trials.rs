@@ -10,7 +10,7 @@ use record::FailureKind;
 
 use super::run_spec::RunSpec;
 use crate::runner::stop::StopFlag;
-use crate::runner::{Clock, Failure, Purpose, Run, Runner, Seeds, logs};
+use crate::runner::{Clock, Failure, Run, RunMode, Runner, Seeds, logs};
 
 /// The timeout of a trial until the typical duration of a run is known.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(180);
@@ -18,7 +18,6 @@ const INITIAL_TIMEOUT: Duration = Duration::from_secs(180);
 /// A virtual time limit that no test reaches.
 pub(super) const NO_TIME_LIMIT: Duration = Duration::from_secs(1_000_000);
 
-/// A run that has failed.
 #[derive(Clone, Debug)]
 pub(super) struct FailedRun<'a> {
     pub(super) spec: RunSpec<'a>,
@@ -26,16 +25,16 @@ pub(super) struct FailedRun<'a> {
     peers: usize,
     pub(super) rpcs: u64,
     pub(super) faults: u64,
-    pub(super) time: Duration,
+    pub(super) virtual_time: Duration,
     pub(super) hash: String,
     /// The wall-clock time of its process.
-    pub(super) wall: Duration,
+    pub(super) wall_time: Duration,
 }
 
 impl FailedRun<'_> {
     /// Returns the cost that the search minimizes.
     pub(super) fn cost(&self) -> (u64, u64, Duration) {
-        (self.rpcs, self.faults, self.time)
+        (self.rpcs, self.faults, self.virtual_time)
     }
 
     /// Returns whether the history check failed.
@@ -111,7 +110,7 @@ impl Trials {
         let mut runner =
             Runner::new(Clock::Virtual, Some(INITIAL_TIMEOUT), StopFlag::on_signals()?)
                 .context("cannot prepare the runs")?;
-        runner.end = Some(end);
+        runner.deadline = Some(end);
         let style = ProgressStyle::with_template("{elapsed} {pos} tries, {msg}");
         let progress = ProgressBar::no_length().with_style(style.expect("the template is valid"));
         Ok(Trials { runner, count: 0.into(), progress })
@@ -119,8 +118,8 @@ impl Trials {
 
     /// From now on, times out a trial that takes far longer than `usual`, and stops all at `end`.
     pub(super) fn set_time_limits(&mut self, usual: &FailedRun<'_>, end: Instant) {
-        self.runner.end = Some(end);
-        self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall);
+        self.runner.deadline = Some(end);
+        self.runner.timeout = Some(Duration::from_secs(2) + 4 * usual.wall_time);
     }
 
     /// Returns whether another trial may begin.
@@ -153,7 +152,9 @@ impl Trials {
         let limits = format!("stop:{},calls:{}", stop.as_micros(), calls.saturating_add(1));
         match self.execute(spec, &[limits], None) {
             // A test may go on after its failure. If a limit ends it, its true length is unknown.
-            Trial::Failed(found) if found.time >= stop || found.rpcs > calls => Trial::Passed,
+            Trial::Failed(found) if found.virtual_time >= stop || found.rpcs > calls => {
+                Trial::Passed
+            }
             tried => tried,
         }
     }
@@ -165,7 +166,7 @@ impl Trials {
     }
 
     /// Repeats a failed run, and writes its bundle into a folder. Returns `None` if it is stopped.
-    pub(super) fn record<'a>(
+    pub(super) fn record_bundle<'a>(
         &self,
         found: &FailedRun<'a>,
         folder: &Path,
@@ -176,7 +177,7 @@ impl Trials {
         let edit = if scope == BundleScope::Summary { "story" } else { "states:0" };
         match self.execute(&found.spec, &[edit.to_owned()], Some(&folder)) {
             // The process may have reported its run, but not finished the bundle.
-            _ if self.runner.end.is_some_and(|end| !self.has_time(end)) => Ok(None),
+            _ if self.runner.deadline.is_some_and(|end| !self.has_time(end)) => Ok(None),
             Trial::Failed(again) if again.hash == found.hash => Ok(Some(*again)),
             Trial::Unusable(why) => bail!(why),
             _ => bail!(
@@ -195,30 +196,31 @@ impl Trials {
 
     fn execute<'a>(&self, spec: &RunSpec<'a>, more: &[String], folder: Option<&Path>) -> Trial<'a> {
         let (test, seeds) = (spec.test, Seeds { start: spec.seed, count: 1 });
-        let outcome = match self.runner.run(test, seeds, Purpose::Edited(&spec.edits(more), folder))
-        {
-            Ok(outcome) => outcome,
-            Err(error) => {
-                return Trial::Unusable(format!("cannot run {}: {error}", test.name()));
-            }
-        };
+        let outcome =
+            match self.runner.run(test, seeds, RunMode::Edited(&spec.format_edits(more), folder)) {
+                Ok(outcome) => outcome,
+                Err(error) => {
+                    return Trial::Unusable(format!("cannot run {}: {error}", test.name()));
+                }
+            };
         let output = logs::read_tail(&outcome.output, 1000).unwrap_or_default();
-        outcome.discard();
+        outcome.remove_output();
         let Some(run) = outcome.runs.into_iter().next() else {
             return Trial::Stopped;
         };
-        let Run { measured, failure, .. } = run;
-        match (measured.filter(|measured| measured.is_simulation()), failure) {
+        let Run { metrics, failure, .. } = run;
+        match (metrics.filter(|metrics| metrics.is_simulation()), failure) {
             (Some(_), None) => Trial::Passed,
-            (Some(measured), Some(failure)) => Trial::Failed(Box::new(FailedRun {
-                spec: spec.with_faults(measured.edits),
+            (Some(metrics), Some(failure)) => Trial::Failed(Box::new(FailedRun {
+                spec: spec.with_faults(metrics.injected_faults),
                 failure,
-                peers: measured.peers,
-                rpcs: measured.rpcs,
-                faults: measured.faults,
-                time: Duration::try_from_secs_f64(measured.lab_seconds).unwrap_or(NO_TIME_LIMIT),
-                hash: measured.hash,
-                wall: outcome.ended.wall,
+                peers: metrics.peers,
+                rpcs: metrics.rpcs,
+                faults: metrics.faults,
+                virtual_time: Duration::try_from_secs_f64(metrics.clock_seconds)
+                    .unwrap_or(NO_TIME_LIMIT),
+                hash: metrics.hash,
+                wall_time: outcome.exit.wall_time,
             })),
             (None, Some(failure)) => {
                 let output = String::from_utf8_lossy(&output);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 
 use super::code_blocks;
-use crate::files::cannot;
+use crate::files::error_context;
 
 const PROMPT: &str = "$ ";
 
@@ -46,7 +46,7 @@ pub(crate) struct Chapter {
 impl Chapter {
     pub(crate) fn read(root: &Path, path: PathBuf) -> Result<Self> {
         let text = fs::read_to_string(root.join(&path));
-        let text = text.with_context(|| cannot("read", &path))?;
+        let text = text.with_context(|| error_context("read", &path))?;
         Ok(Chapter::new(path, &text))
     }
 
@@ -90,7 +90,7 @@ impl Chapter {
     /// Writes the file with the new outputs.
     pub(crate) fn write(&self, root: &Path) -> Result<()> {
         let path = root.join(&self.path);
-        fs::write(&path, self.text()).with_context(|| cannot("write", &path))
+        fs::write(&path, self.text()).with_context(|| error_context("write", &path))
     }
 
     /// Returns the text with the new outputs.

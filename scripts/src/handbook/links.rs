@@ -7,7 +7,7 @@ use anyhow::{Context, Error, Result};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 use super::CHAPTERS_DIR;
-use crate::files::cannot;
+use crate::files::error_context;
 use handout::git;
 use handout::links::{SUMMARY, resolve};
 
@@ -62,7 +62,7 @@ pub(crate) fn check(root: &Path) -> Result<Vec<String>> {
     };
     for path in files.iter().filter(is_page) {
         let text = std::fs::read_to_string(root.join(path));
-        let text = text.with_context(|| cannot("read", path))?;
+        let text = text.with_context(|| error_context("read", path))?;
         pages.insert(path.clone(), MarkdownFile::new(&text));
     }
     let mut errors = Vec::new();

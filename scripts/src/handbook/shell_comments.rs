@@ -6,7 +6,7 @@ use std::path::Path;
 use anyhow::{Context, Error, Result};
 
 use super::code_blocks;
-use crate::files::cannot;
+use crate::files::error_context;
 
 /// Returns a message for each such comment in the Markdown files of the repository.
 pub(super) fn check(root: &Path) -> Result<Vec<String>> {
@@ -15,7 +15,7 @@ pub(super) fn check(root: &Path) -> Result<Vec<String>> {
     let mut errors = Vec::new();
     for path in pages {
         let page = std::fs::read_to_string(root.join(&path));
-        for line in comment_lines(&page.with_context(|| cannot("read", &path))?) {
+        for line in comment_lines(&page.with_context(|| error_context("read", &path))?) {
             let advice = "zsh takes this comment for arguments: move it into the text";
             errors.push(format!("{}:{line}: {advice}", path.display()));
         }

@@ -15,7 +15,7 @@ use anyhow::{Context, Error, Result, anyhow};
 use super::chapter::WorkspaceKind;
 use crate::catalogue::{self, Patch};
 use crate::copies;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::root::WORKSPACE_VARIABLE;
 use crate::runner::lock::Lock;
 use crate::runner::workspace::Workspace;
@@ -41,7 +41,7 @@ impl Workspaces {
     /// Brings the workspaces up to date with this repository.
     pub(crate) fn new(root: &Path) -> Result<Self> {
         let folder = root.join(WORKSPACES_DIR);
-        let lock = Lock::take(&folder)
+        let lock = Lock::acquire(&folder)
             .map_err(|_| anyhow!("another handbook is running: wait until it has ended"))?;
         let (skeleton, reference) = (folder.join("skeleton"), folder.join("reference"));
         let items = Handout::of_all_labs().items(root).map_err(Error::msg)?;
@@ -49,7 +49,7 @@ impl Workspaces {
         update_copy(root, &reference)?;
         // This crate contains the path of its repository, so the copy must build it again.
         let with_path = reference.join("course/handout/src/lib.rs");
-        touch(&with_path).with_context(|| cannot("write", &with_path))?;
+        touch(&with_path).with_context(|| error_context("write", &with_path))?;
         // Some tools ask Git for the files of the repository.
         git::create(&reference, "The labs").map_err(Error::msg)?;
         for folder in [&skeleton, &reference] {
@@ -73,10 +73,11 @@ impl Workspaces {
 
     /// Removes the folders that commands have made next to the workspaces, such as `../labs`.
     pub(crate) fn remove_extra_folders(&self) -> Result<()> {
-        let entries = fs::read_dir(&self.folder).with_context(|| cannot("read", &self.folder))?;
+        let entries =
+            fs::read_dir(&self.folder).with_context(|| error_context("read", &self.folder))?;
         for path in entries.flatten().map(|entry| entry.path()) {
             if path.is_dir() && path != self.skeleton && path != self.reference {
-                fs::remove_dir_all(&path).with_context(|| cannot("remove", &path))?;
+                fs::remove_dir_all(&path).with_context(|| error_context("remove", &path))?;
             }
         }
         Ok(())
@@ -98,7 +99,7 @@ impl Workspaces {
         let names = std::env::vars_os().map(|(name, _)| name).filter(is_lab);
         let others = ["COLUMNS", "RUST_BACKTRACE", "RUST_LOG", "VERBOSE"].map(OsString::from);
         names.chain(others).for_each(|name| _ = shell.env_remove(name));
-        crate::cargo::build_in(&mut shell, &folder.join(TARGET));
+        crate::cargo::set_target_dir(&mut shell, &folder.join(TARGET));
         // An example must not learn that its seed has failed in an earlier one.
         let _ = std::fs::remove_dir_all(folder.join(TARGET).join(record::batch::OF_SEEDS));
         shell.env("LAB_SEED", "1").env("CARGO_TERM_COLOR", "never");
@@ -134,14 +135,14 @@ fn update_copy(root: &Path, copy: &Path) -> Result<()> {
     let is_built = copy.join(TARGET).exists();
     for file in &files {
         let (from, to) = (root.join(file), copy.join(file));
-        let contents = fs::read(&from).with_context(|| cannot("read", &from))?;
+        let contents = fs::read(&from).with_context(|| error_context("read", &from))?;
         if fs::read(&to).is_ok_and(|present| present == contents) {
             continue;
         }
         copies::copy_file(&from, &to)?;
         if is_built {
             // Cargo builds a file again only if it is newer than the last build.
-            touch(&to).with_context(|| cannot("write", &to))?;
+            touch(&to).with_context(|| error_context("write", &to))?;
         }
     }
     Ok(())

@@ -66,7 +66,8 @@ pub(super) fn exec(command: &mut Command) -> Result<()> {
 
 /// Returns the labs that have a server binary in this workspace.
 fn cluster_labs(root: &Path) -> Vec<String> {
-    let folder = root.join(if root::is_kit(root) { "course" } else { "kit" }).join("stores/src");
+    let folder =
+        root.join(if root::is_repo_root(root) { "course" } else { "kit" }).join("stores/src");
     let files = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let lab = |name: OsString| Some(name.to_str()?.strip_suffix(".rs")?.to_owned());
     let mut labs: Vec<String> = files.filter_map(|file| lab(file.file_name())).collect();

@@ -17,11 +17,11 @@ use super::Exit;
 use super::progress::{Progress, UnprovenFix};
 use crate::cargo::{self, BuildDirs};
 use crate::past_runs::{TestHistory, store};
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::results::Results;
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, Purpose, Runner, Seeds, replay};
+use crate::runner::{Clock, RunMode, Runner, Seeds, replay};
 use crate::{root, stdout};
 
 /// The time limit of a test. The tester itself ends most tests that hang much sooner.
@@ -36,7 +36,7 @@ const TAIL_LINES: usize = 15;
 /// Prints what the student should do next.
 pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     let root = root::find()?.folder;
-    let folders = cargo::folders(&root)?;
+    let folders = cargo::build_dirs(&root)?;
     let progress = Progress::read(&root, &folders)?;
     let stop = StopFlag::on_signals()?;
     if skips {
@@ -58,7 +58,7 @@ fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFl
     let mut labs = BTreeSet::from_iter(packages.iter().map(|package| root.join(package)));
     for lab in Workspace::at(root).labs()? {
         if packages.contains(&lab.package) {
-            labs.extend(lab.code);
+            labs.extend(lab.code_folders);
         }
     }
     let scan = || BTreeSet::from_iter(labs.iter().flat_map(|lab| sources(lab)));
@@ -75,13 +75,13 @@ fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFl
         let round = TestRound::new(root, folders, stop.clone(), true)?;
         let written = thread::scope(|scope| {
             scope.spawn(|| {
-                while !stop.requested() && scan() == files {
+                while !stop.is_requested() && scan() == files {
                     thread::sleep(POLL_INTERVAL);
                 }
                 stop.end_batch();
             });
             let text = round.run(&first).unwrap_or_else(|error| format!("error: {error:#}\n"));
-            if stop.requested() {
+            if stop.is_requested() {
                 return Ok(());
             }
             let written = writeln!(io::stdout(), "{text}waiting for a save; Ctrl-C ends");
@@ -131,7 +131,7 @@ impl<'a> TestRound<'a> {
     fn new(root: &'a Path, folders: &'a BuildDirs, stop: StopFlag, watching: bool) -> Result<Self> {
         let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
-        runner.has_summaries = watching;
+        runner.summarizes_traces = watching;
         Ok(Self { root, folders, watching, stop, runner, built_tests: [].into(), tried: [].into() })
     }
 
@@ -197,7 +197,7 @@ impl<'a> TestRound<'a> {
     fn run_tests(&mut self, package: &str, tests: &[&TestHistory], kind: &str) -> Result<bool> {
         let mut have_passed = true;
         for history in tests {
-            if !have_passed && (history.has_passed() || self.watching || self.stop.requested()) {
+            if !have_passed && (history.has_passed() || self.watching || self.stop.is_requested()) {
                 break;
             }
             self.tried.insert((package.to_owned(), history.name.clone(), 1));
@@ -206,7 +206,7 @@ impl<'a> TestRound<'a> {
             self.save(&batch, false);
         }
         if have_passed {
-            error_line!("{package}: {} passed", counted(tests.len() as u64, kind));
+            error_line!("{package}: {} passed", pluralize(tests.len() as u64, kind));
         }
         Ok(have_passed)
     }
@@ -215,7 +215,7 @@ impl<'a> TestRound<'a> {
     fn check_fixes(&mut self, fixes: &[UnprovenFix<'_>]) -> Result<bool> {
         let mut done = fixes.len() as u64;
         let all: u64 = fixes.iter().map(|it| it.seeds).sum();
-        error_line!("{} failed before; trying {all} seeds", counted(done, "test"));
+        error_line!("{} failed before; trying {all} seeds", pluralize(done, "test"));
         let mut batches = Vec::new();
         for fix in fixes {
             let mut batch = self.new_batch(fix.package, fix.test)?;
@@ -274,16 +274,16 @@ impl<'a> TestRound<'a> {
         let TestBatch { test, is_missing, next_seed, can_batch_seeds, results, .. } = batch;
         let workspace = Workspace::at(self.root);
         let variable = |name: &str| std::env::var(name).ok();
-        let replay = replay::Command::new(Clock::Virtual, &workspace, None, variable);
+        let replay = replay::CommandBuilder::new(Clock::Virtual, &workspace, None, variable);
         let spinner = ProgressBar::new_spinner();
         spinner.enable_steady_tick(POLL_INTERVAL);
         spinner.set_message(format!("{}: {}", test.package, test.name()));
         let mut seeds = Seeds { start: *next_seed, count };
-        *next_seed = seeds.at(count);
+        *next_seed = seeds.nth(count);
         let mut failed = None;
         while seeds.count > 0 && failed.is_none() {
             let at_once = if *can_batch_seeds { count } else { 1 };
-            let outcome = self.runner.run(test, seeds.split(at_once).0, Purpose::Batch)?;
+            let outcome = self.runner.run(test, seeds.split(at_once).0, RunMode::Batch)?;
             if outcome.runs.is_empty() {
                 return Ok(false);
             }
@@ -296,7 +296,7 @@ impl<'a> TestRound<'a> {
                     failure.message = "it is not in the test binary".to_owned();
                 }
                 failed = Some((failure.finding.kind, outcome.output.clone()));
-                results.tests[0].add_failure(replay.failed(test, run));
+                results.tests[0].add_failure(replay.failure_record(test, run));
             }
         }
         spinner.finish_and_clear();

@@ -15,7 +15,7 @@ use record::name;
 use super::torture::{SkipList, TortureSuite};
 use crate::cargo::{self, BuildDirs};
 use crate::past_runs::{self, OpenFailure, TestHistory};
-use crate::runner::names::{is_always_real, is_required_torture};
+use crate::runner::names::{is_required_torture, needs_real_clock};
 use crate::runner::workspace::Test;
 use crate::{go_times, root, stdout};
 use handout::contents::Handout;
@@ -119,11 +119,11 @@ fn points_table(parts: &[Part]) -> String {
 impl Progress {
     fn read_current() -> Result<Self> {
         let root = root::find()?.folder;
-        Self::read(&root, &cargo::folders(&root)?)
+        Self::read(&root, &cargo::build_dirs(&root)?)
     }
 
     pub(super) fn read(root: &Path, folders: &BuildDirs) -> Result<Self> {
-        let handout = if root::is_kit(root) {
+        let handout = if root::is_repo_root(root) {
             let edition = Edition::of(USUAL_YEAR).map_err(Error::msg)?;
             Handout { edition, labs: edition.choose(&[]).map_err(Error::msg)?, solved: Vec::new() }
         } else {
@@ -185,7 +185,7 @@ impl Progress {
             }
         }
         // A simulated test is quicker, and explains its failure.
-        torture.tests.sort_by_key(|test| is_always_real(&Test::new(package, &test.name)));
+        torture.tests.sort_by_key(|test| needs_real_clock(&Test::new(package, &test.name)));
         torture
     }
 

@@ -5,7 +5,7 @@ use std::time::SystemTime;
 
 use record::batch::{Batch, Failure, OF_DSTEST};
 
-use crate::runner::results::{Failed, Results, Tally};
+use crate::runner::results::{FailureRecord, Results, Tally};
 use crate::runner::workspace::Test;
 
 /// Returns the results of a test, with the details of one failure.
@@ -16,7 +16,7 @@ fn batch_from_tally(tally: &Tally, began: SystemTime) -> Batch {
     batch.unknown = tally.unknown;
     batch.virtual_s.mean = tally.virtual_s.mean();
     batch.rpcs.mean = tally.rpcs.mean();
-    if let Some(Failed { seed, message, place, replay, finding, .. }) =
+    if let Some(FailureRecord { seed, message, place, replay, finding, .. }) =
         tally.failures.first().cloned()
     {
         batch.failures.push(Failure::new(
@@ -48,11 +48,11 @@ pub(crate) fn save(
         let Some(tally) = ran else { continue };
         let mut new = batch_from_tally(tally, began);
         new.workspace = Some(root.to_owned());
-        new.code = Some(test.code.clone());
+        new.code = Some(test.source_hashes.clone());
         new.has_passed_share = has_passed_share;
         batches.push(new);
     }
-    let is_own = |stored: &Path| super::is_workspace(stored, root, target);
+    let is_own = |stored: &Path| super::is_same_workspace(stored, root, target);
     // Ignore an error, because the results only inform the user of `lab status`.
     let _ = record::batch::save(&target.join(OF_DSTEST), batches, &is_own, repeated);
 }
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
     use crate::cargo::BuildDirs;
     use crate::past_runs::read;
-    use crate::past_runs::tests::code;
+    use crate::past_runs::tests::code_version;
     use crate::runner::Clock;
 
     fn save_runs(root: &str, target: &Path, test: &Test, runs: u64) {
@@ -72,35 +72,35 @@ mod tests {
         save(root.as_ref(), target, SystemTime::now(), tests, &results, None, false);
     }
 
-    fn runs(root: &str, target: &Path, test: &Test) -> u64 {
+    fn stored_runs(root: &str, target: &Path, test: &Test) -> u64 {
         let folders = BuildDirs { target_directory: target.to_owned(), build_directory: None };
         let batches = read(root.as_ref(), &folders);
         batches.iter().filter(|batch| batch.test == test.path).map(|batch| batch.runs).sum()
     }
 
-    fn test(path: &str, version: u8) -> Test {
-        Test { code: code(version), ..Test::new("raft", path) }
+    fn test_with_version(path: &str, version: u8) -> Test {
+        Test { source_hashes: code_version(version), ..Test::new("raft", path) }
     }
 
     #[test]
     fn a_smaller_batch_does_not_evict_results_of_older_code() {
         let folder = tempfile::tempdir().unwrap();
         let target = folder.path();
-        let [x, y] = ["a::x_2A", "a::y_2A"].map(|path| test(path, 1));
+        let [x, y] = ["a::x_2A", "a::y_2A"].map(|path| test_with_version(path, 1));
         save_runs("/labs", target, &x, 1000);
         save_runs("/labs", target, &y, 3);
         save_runs("/labs", target, &x, 10);
-        assert_eq!([&x, &y].map(|test| runs("/labs", target, test)), [1010, 3]);
-        save_runs("/labs", target, &test("a::x_2A", 2), 20);
-        assert_eq!([&x, &y].map(|test| runs("/labs", target, test)), [1020, 3]);
+        assert_eq!([&x, &y].map(|test| stored_runs("/labs", target, test)), [1010, 3]);
+        save_runs("/labs", target, &test_with_version("a::x_2A", 2), 20);
+        assert_eq!([&x, &y].map(|test| stored_runs("/labs", target, test)), [1020, 3]);
     }
 
     #[test]
     fn workspaces_with_one_target_folder_keep_their_own_results() {
         let folder = tempfile::tempdir().unwrap();
         let target = folder.path();
-        let test = test("a::x_2A", 1);
-        let runs = |root| runs(root, target, &test);
+        let test = test_with_version("a::x_2A", 1);
+        let runs = |root| stored_runs(root, target, &test);
         save_runs("/alice", target, &test, 3);
         assert_eq!((runs("/alice"), runs("/bob")), (3, 0));
         save_runs("/bob", target, &test, 5);
@@ -118,21 +118,21 @@ mod tests {
         let old = folder.path().join("old");
         let new = folder.path().join("new");
         std::fs::create_dir_all(old.join("target")).unwrap();
-        let test = test("a::x_2A", 1);
+        let test = test_with_version("a::x_2A", 1);
         save_runs(old.to_str().unwrap(), &old.join("target"), &test, 3);
         std::fs::rename(old, &new).unwrap();
-        assert_eq!(runs(new.to_str().unwrap(), &new.join("target"), &test), 3);
+        assert_eq!(stored_runs(new.to_str().unwrap(), &new.join("target"), &test), 3);
     }
 
     #[test]
     fn concurrent_saves_lose_no_results() {
         let folder = tempfile::tempdir().unwrap();
-        let test = test("a::x_2A", 1);
+        let test = test_with_version("a::x_2A", 1);
         std::thread::scope(|scope| {
             for _ in 0..8 {
                 scope.spawn(|| (0..10).for_each(|_| save_runs("/labs", folder.path(), &test, 1)));
             }
         });
-        assert_eq!(runs("/labs", folder.path(), &test), 80);
+        assert_eq!(stored_runs("/labs", folder.path(), &test), 80);
     }
 }

@@ -43,8 +43,8 @@ pub(crate) fn resource_usage(leader: u32) -> ResourceUsage {
         let children = stat.cutime.max(0).cast_unsigned() + stat.cstime.max(0).cast_unsigned();
         let ticks = stat.utime + stat.stime + children;
         usage.processes += 1;
-        usage.memory += stat.rss * procfs::page_size();
-        usage.cpu += Duration::from_secs_f64(ticks as f64 / procfs::ticks_per_second() as f64);
+        usage.memory_bytes += stat.rss * procfs::page_size();
+        usage.cpu_time += Duration::from_secs_f64(ticks as f64 / procfs::ticks_per_second() as f64);
     }
     usage
 }
@@ -110,8 +110,8 @@ pub(crate) fn set_world_access(folder: &Path, may_enter: bool) -> io::Result<()>
 /// Returns the limit whose signal has ended a process.
 pub(crate) fn kill_reason(status: ExitStatus) -> Option<KillReason> {
     match status.signal()? {
-        libc::SIGXCPU => Some(KillReason::Cpu),
-        libc::SIGXFSZ => Some(KillReason::Files),
+        libc::SIGXCPU => Some(KillReason::CpuLimit),
+        libc::SIGXFSZ => Some(KillReason::FileSizeLimit),
         libc::SIGKILL => Some(KillReason::System),
         _ => None,
     }
@@ -131,12 +131,12 @@ mod tests {
     fn children_are_counted() {
         let script = "sleep 100 & (while :; do :; done) & wait";
         let process = Process::start(Command::new("sh").args(["-c", script])).unwrap();
-        while resource_usage(process.id()).cpu < Duration::from_millis(50) {
+        while resource_usage(process.id()).cpu_time < Duration::from_millis(50) {
             assert!(!process.wait(Duration::from_millis(10)), "the shell waits for its children");
         }
         let usage = resource_usage(process.id());
-        process.end();
+        process.kill_and_reap();
         assert_eq!(usage.processes, 3);
-        assert!(usage.memory > 100_000, "{usage:?}");
+        assert!(usage.memory_bytes > 100_000, "{usage:?}");
     }
 }

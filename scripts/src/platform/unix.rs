@@ -16,7 +16,6 @@ pub(crate) const STOP_SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMPDIR";
 
-/// Shields a command from Ctrl-C at the terminal.
 pub(crate) fn shield_from_ctrl_c(command: &mut Command) -> &mut Command {
     command.process_group(0)
 }
@@ -39,7 +38,7 @@ impl ProcessGroup {
     /// Returns a function that waits until the child has ended.
     pub(crate) fn exit_waiter(&self) -> impl FnOnce() + Send + use<> {
         let id = self.id();
-        move || await_end(id)
+        move || wait_for_exit(id)
     }
 
     /// Kills the remaining processes. Returns the child's status, and the user and system time.
@@ -49,13 +48,13 @@ impl ProcessGroup {
         // other process or group can have its id.
         unsafe { libc::kill(-id, libc::SIGKILL) };
         let (status, usage) = reap(id);
-        (status, [usage.ru_utime, usage.ru_stime].map(duration))
+        (status, [usage.ru_utime, usage.ru_stime].map(to_duration))
     }
 }
 
 /// Waits until a child has ended, without reaping it. Until the child is reaped, no
 /// other process can get its id, so a kill cannot hit another process.
-fn await_end(id: u32) {
+fn wait_for_exit(id: u32) {
     loop {
         let mut info = MaybeUninit::<libc::siginfo_t>::zeroed();
         let options = libc::WEXITED | libc::WNOWAIT;
@@ -67,7 +66,6 @@ fn await_end(id: u32) {
     }
 }
 
-/// Reaps a child and returns its status and usage.
 fn reap(id: libc::pid_t) -> (ExitStatus, libc::rusage) {
     let mut status = 0;
     let mut usage = MaybeUninit::<libc::rusage>::zeroed();
@@ -83,7 +81,7 @@ fn reap(id: libc::pid_t) -> (ExitStatus, libc::rusage) {
 }
 
 /// Converts a `timeval`, whose fields have different types on different systems.
-fn duration(time: libc::timeval) -> Duration {
+fn to_duration(time: libc::timeval) -> Duration {
     let seconds = u64::try_from(time.tv_sec).unwrap_or_default();
     let micros = u64::try_from(time.tv_usec).unwrap_or_default();
     Duration::from_secs(seconds) + Duration::from_micros(micros)

@@ -26,7 +26,6 @@ pub(crate) const STOP_SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMP";
 
-/// Shields a command from Ctrl-C at the terminal.
 pub(crate) fn shield_from_ctrl_c(command: &mut Command) -> &mut Command {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP)
 }

@@ -30,7 +30,7 @@ impl Completer for Completion<'_> {
         let words = Vec::from_iter(before.split_whitespace().map(str::to_owned));
         // If the binary cannot run, the next command will report why.
         let mut choices =
-            Worker::new(self.player).next_words(&self.scenario, &words).unwrap_or_default();
+            Worker::new(self.player).completions(&self.scenario, &words).unwrap_or_default();
         if words.is_empty() {
             choices.extend(self.builtins.iter().map(|&word| word.to_owned()));
         }

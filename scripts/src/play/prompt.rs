@@ -16,7 +16,7 @@ use rustyline::{CompletionType, Config, Editor};
 use super::completion::Completion;
 use super::player::Player;
 use super::run::Run;
-use super::{MAX_BYTES, Scenario, print};
+use super::{MAX_FILE_BYTES, Scenario, print};
 use crate::files;
 
 /// The syntax and help text of the commands that only the prompt has.
@@ -43,7 +43,7 @@ struct Session<'a> {
     /// The scenario as it was last read or saved.
     last_saved: Scenario,
     /// Whether the lines continue a file that [may be old](scenario::may_be_old).
-    may_be_legacy: bool,
+    may_be_old_format: bool,
     has_failed: bool,
     has_quit: bool,
     is_interrupted: Arc<AtomicBool>,
@@ -52,14 +52,14 @@ struct Session<'a> {
 /// Continues a scenario with the standard input. `run` is the scenario's run so far. Returns false
 /// if a line from a pipe has failed.
 pub(super) fn run(player: &Player, source: &mut Scenario, run: Run) -> Result<bool> {
-    let has_failed = run.ending.failure.is_some();
+    let has_failed = run.outcome.failure.is_some();
     if has_failed {
         source.lines.truncate(run.last_line());
     }
     let mut session = Session {
         player,
         last_saved: source.clone(),
-        may_be_legacy: !source.lines.is_empty() && scenario::may_be_old(&source.text()),
+        may_be_old_format: !source.lines.is_empty() && scenario::may_be_old(&source.text()),
         source,
         run,
         saved_files: Vec::new(),
@@ -115,10 +115,11 @@ impl Session<'_> {
     }
 
     fn read_pipe(&mut self) -> Result<()> {
-        let mut input = BufReader::new(reading::Text::new(std::io::stdin())).take(MAX_BYTES + 1);
+        let mut input =
+            BufReader::new(reading::Text::new(std::io::stdin())).take(MAX_FILE_BYTES + 1);
         let mut text = String::new();
         while !self.has_quit && input.read_line(&mut text).context("cannot read the input")? > 0 {
-            ensure!(input.limit() > 0, "the input has more than {MAX_BYTES} bytes");
+            ensure!(input.limit() > 0, "the input has more than {MAX_FILE_BYTES} bytes");
             for line in scenario::lines(&std::mem::take(&mut text)) {
                 self.handle_line(line, true)?;
             }
@@ -168,7 +169,7 @@ impl Session<'_> {
         let is_show = line.eq_ignore_ascii_case("show");
         let mut longer = self.source.clone();
         let mut text = String::new();
-        if self.run.ending.failure.is_some()
+        if self.run.outcome.failure.is_some()
             && let Some(failed) = longer.last_command()
         {
             let label =
@@ -177,13 +178,13 @@ impl Session<'_> {
         }
         longer.lines.push(line.to_owned());
         let run = self.run(&longer)?;
-        if let Some(invalid) = run.invalid {
+        if let Some(invalid) = run.parse_error {
             bail!("{}:{}: {}", longer.name, invalid.line, invalid.message);
         }
         text += run.line_output(longer.lines.len());
-        text += &run.failure();
-        self.has_failed |= run.ending.failure.is_some();
-        match run.ending.failure {
+        text += &run.failure_report();
+        self.has_failed |= run.outcome.failure.is_some();
+        match run.outcome.failure {
             Some(FailureKind::NoProgress) => return Ok(text + "This line is undone.\n"),
             Some(_) => {
                 text +=
@@ -192,7 +193,7 @@ impl Session<'_> {
             None => {}
         }
         // Do not record `show`, so that `undo` reverts a real step.
-        if run.ending.failure.is_some() || !is_show {
+        if run.outcome.failure.is_some() || !is_show {
             *self.source = longer;
             self.run = run;
         }
@@ -204,7 +205,7 @@ impl Session<'_> {
         // Discard an earlier signal. A dumb terminal sends one even at the prompt.
         self.is_interrupted.store(false, Ordering::SeqCst);
         let mut source = source.clone();
-        if !self.may_be_legacy {
+        if !self.may_be_old_format {
             source.lines.push(scenario::NEW_SAVE.to_owned());
         }
         let run = self.player.play(&source);
@@ -235,9 +236,9 @@ impl Session<'_> {
         seeded.lines.retain(|line| {
             !scenario::words(line).first().is_some_and(|it| it.eq_ignore_ascii_case("seed"))
         });
-        let mut first = format!("seed {}", self.run.ending.seed);
+        let mut first = format!("seed {}", self.run.outcome.seed);
         // The comment distinguishes a new file from a legacy one, which must stay playable.
-        if !self.may_be_legacy {
+        if !self.may_be_old_format {
             first += &format!(" {}", scenario::NEW_SAVE);
         }
         seeded.lines.insert(0, first);
@@ -249,7 +250,7 @@ impl Session<'_> {
 
     /// Lists the commands that begin with a word, or else all.
     fn help(&self, word: &str) -> String {
-        let of_lab = self.run.commands.iter().map(|(form, help)| (&**form, &**help));
+        let of_lab = self.run.command_help.iter().map(|(form, help)| (&**form, &**help));
         let mut commands = Vec::from_iter(of_lab.chain(BUILTINS));
         if commands.iter().any(|(form, _)| form.starts_with(word)) {
             commands.retain(|(form, _)| form.starts_with(word));
@@ -280,18 +281,18 @@ fn is_similar(word: &str, form: &str) -> bool {
 mod tests {
     use super::*;
 
-    fn source(text: &str) -> Scenario {
+    fn scenario_from(text: &str) -> Scenario {
         Scenario { name: String::new(), lines: text.lines().map(Into::into).collect() }
     }
 
     #[test]
     fn only_new_lines_are_unsaved() {
-        let last_saved = source("servers 3\nstart S0 ab");
+        let last_saved = scenario_from("servers 3\nstart S0 ab");
         for text in ["", "servers 3", "servers 3\nstart S0 ab\n\n"] {
-            assert_eq!(unsaved_note(&source(text), &last_saved), "", "{text}");
+            assert_eq!(unsaved_note(&scenario_from(text), &last_saved), "", "{text}");
         }
         for text in ["servers 3\nstart S0 a\n", "servers 3\nstart S0 ab\nrun 1s\n"] {
-            assert!(unsaved_note(&source(text), &last_saved).ends_with(text), "{text}");
+            assert!(unsaved_note(&scenario_from(text), &last_saved).ends_with(text), "{text}");
         }
     }
 }

@@ -24,7 +24,7 @@ use super::player::Player;
 use super::shrink::{Repro, shrink};
 use super::worker::{Script, Worker};
 use super::{Scenario, print};
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::stop::StopFlag;
 use crate::shared_options::Search;
 use crate::{cargo, files, root};
@@ -33,16 +33,16 @@ use crate::{cargo, files, root};
 const MAX_FAILURES: usize = 3;
 
 /// After a failure, the search looks for further failures in this many trials.
-const EXTRA_TRIALS: u64 = 100;
+const TRIALS_AFTER_FAILURE: u64 = 100;
 
 /// The time for shrinking, from the first failure on.
-const SHRINK_TIME: Duration = Duration::from_secs(8);
+const SHRINK_TIME_LIMIT: Duration = Duration::from_secs(8);
 
 /// The CPU seconds after which a thread that never blocks is stuck. Each such run takes this long.
 const WATCHDOG_SECONDS: &str = "0.3";
 
 /// The number of lines of the failure report that a saved script quotes.
-const COMMENT_LINES: usize = 3;
+const MAX_QUOTED_REPORT_LINES: usize = 3;
 
 const SAVE_HINT: &str =
     "to keep it as a test, begin with `save NAME` at the prompt of the next command\n";
@@ -52,7 +52,7 @@ const SAVE_HINT: &str =
 struct State {
     trials: u64,
     max_trials: u64,
-    commands: u64,
+    commands_played: u64,
     aborted_trials: u64,
     /// The commands to avoid, because they reach a `todo!`.
     unimplemented: Vec<String>,
@@ -84,17 +84,17 @@ pub(crate) fn run(options: &Search) -> Result<bool> {
     };
     let (path, note) = match destination {
         Some(destination) => destination,
-        None => (scratch_file(player.package())?, SAVE_HINT.to_owned()),
+        None => (default_save_path(player.package())?, SAVE_HINT.to_owned()),
     };
-    let source = Scenario { name: escaped_name(&path).into_owned(), lines: file_lines(found) };
+    let source = Scenario { name: escaped_name(&path).into_owned(), lines: scenario_lines(found) };
     // Both save and print the script, so that it survives a closed output or a full disk.
-    let saved = write(&path, &source.text(), options.save.is_none());
-    let commands = counted(found.script.lines.len() as u64, "command");
+    let saved = write_script(&path, &source.text(), options.save.is_none());
+    let commands = pluralize(found.script.lines.len() as u64, "command");
     print(&format!("This script of {commands} fails:\n\n{}\n", source.text()))?;
     saved?;
     let run = player.play(&source)?;
     print(&format!("Its play:\n\n{}\n", run.transcript(&source)))?;
-    if run.ending.failure.is_none() {
+    if run.outcome.failure.is_none() {
         print(
             "warning: it has passed in a new process; does a `static` keep state between runs?\n",
         )?;
@@ -129,7 +129,9 @@ fn search(player: &Player, options: &Search) -> Result<State> {
         for _ in 0..cores {
             // An error also ends the other threads.
             threads.push(
-                scope.spawn(|| searcher.work().inspect_err(|_| searcher.state().max_trials = 0)),
+                scope.spawn(|| {
+                    searcher.run_worker().inspect_err(|_| searcher.state().max_trials = 0)
+                }),
             );
         }
         threads.into_iter().try_for_each(|thread| thread.join().expect("a search does not panic"))
@@ -138,7 +140,7 @@ fn search(player: &Player, options: &Search) -> Result<State> {
     result?;
     let state = searcher.state.into_inner().expect("a search does not panic");
     if searcher.stop.interrupted() && state.repros.is_empty() {
-        bail!("interrupted after {}; none has failed", counted(state.trials, "random script"));
+        bail!("interrupted after {}; none has failed", pluralize(state.trials, "random script"));
     }
     Ok(state)
 }
@@ -149,7 +151,7 @@ impl Searcher<'_> {
     }
 
     /// Runs trials in one worker process, and shrinks those that fail.
-    fn work(&self) -> Result<()> {
+    fn run_worker(&self) -> Result<()> {
         let mut worker = Worker::new(self.player);
         if self.deadline.is_none() {
             // A busy machine must not change the result.
@@ -158,7 +160,7 @@ impl Searcher<'_> {
         while let Some((seed, without)) = self.next_trial() {
             let (script, end) = worker.run(&Question::Draw { seed, without })?;
             let mut state = self.state();
-            state.commands += script.lines.len() as u64;
+            state.commands_played += script.lines.len() as u64;
             match end {
                 End::Passed | End::Refused => {}
                 End::Flooded => state.aborted_trials += 1,
@@ -170,7 +172,7 @@ impl Searcher<'_> {
                 End::Failed(..) if state.failures == MAX_FAILURES => {}
                 End::Failed(_, failure) => {
                     state.failures += 1;
-                    state.max_trials = state.max_trials.min(state.trials + EXTRA_TRIALS);
+                    state.max_trials = state.max_trials.min(state.trials + TRIALS_AFTER_FAILURE);
                     let since = *state.first_failure.get_or_insert_with(Instant::now);
                     drop(state);
                     self.progress.set_message("a script fails; shrinking it");
@@ -182,12 +184,12 @@ impl Searcher<'_> {
                         worker.run(&Question::Play {
                             seed,
                             servers: script.servers,
-                            lines: script.texts(),
+                            lines: script.line_texts(),
                         })
                     };
                     let found = Repro { script, seeds: vec![seed], failure };
                     let found =
-                        shrink(found, &mut play, self.deadline.map(|_| since + SHRINK_TIME))?;
+                        shrink(found, &mut play, self.deadline.map(|_| since + SHRINK_TIME_LIMIT))?;
                     self.state().repros.push(found);
                 }
             }
@@ -215,31 +217,31 @@ impl Searcher<'_> {
 }
 
 /// Returns the lines of a script's file. The prompt would drop a comment after the failing line.
-fn file_lines(found: &Repro) -> Vec<String> {
+fn scenario_lines(found: &Repro) -> Vec<String> {
     let mut lines = Vec::new();
-    for line in record::scenario::lines(&found.failure).take(COMMENT_LINES) {
+    for line in record::scenario::lines(&found.failure).take(MAX_QUOTED_REPORT_LINES) {
         lines.push(format!("# {}", printing::escaped(&printing::without_middle(line, 200))));
     }
     lines.push(format!("seed {}", found.seeds[0]));
     lines.push(format!("servers {}", found.script.servers));
     lines.push(format!("{ALLOW_REFUSALS} # correct code may be unable to follow the lines"));
-    lines.extend(found.script.texts());
+    lines.extend(found.script.line_texts());
     lines
 }
 
 /// Writes a script without overwriting a user's file, which may have appeared during the search.
-fn write(path: &Path, text: &str, may_replace: bool) -> Result<()> {
+fn write_script(path: &Path, text: &str, may_replace: bool) -> Result<()> {
     let file = if may_replace { File::create(path) } else { File::create_new(path) };
     file.and_then(|mut file| file.write_all(text.as_bytes()))
-        .with_context(|| files::unwritable(path))
+        .with_context(|| files::write_error(path))
 }
 
 fn no_failure_message(state: &State) -> String {
     let mut text = format!(
         "None of {} with {} has failed.\nThat proves nothing: \
          the search misses races and long chains of events, so also run the `_X` tests.\n",
-        counted(state.trials, "random script"),
-        counted(state.commands, "command"),
+        pluralize(state.trials, "random script"),
+        pluralize(state.commands_played, "command"),
     );
     if !state.unimplemented.is_empty() {
         text += &format!("left out because of a `todo!`: {}\n", state.unimplemented.join(", "));
@@ -247,7 +249,7 @@ fn no_failure_message(state: &State) -> String {
     if state.aborted_trials > 0 {
         text += &format!(
             "warning: {} ended early, because the servers sent too much or took too long\n",
-            counted(state.aborted_trials, "script")
+            pluralize(state.aborted_trials, "script")
         );
     }
     text
@@ -262,13 +264,13 @@ fn checked_save_path(player: &Player, name: &Path) -> Result<(PathBuf, String)> 
         escaped_name(&path)
     );
     files::check_writable(Some(&path))?;
-    std::fs::remove_file(&path).with_context(|| files::unwritable(&path))?;
+    std::fs::remove_file(&path).with_context(|| files::write_error(&path))?;
     Ok((path, note))
 }
 
 /// Returns the path of the script without `--save`. The next search overwrites it.
-fn scratch_file(package: &str) -> Result<PathBuf> {
-    let folder = cargo::folders(&root::find()?.folder)?.target_directory;
+fn default_save_path(package: &str) -> Result<PathBuf> {
+    let folder = cargo::build_dirs(&root::find()?.folder)?.target_directory;
     let path = folder.join(format!("found-in-{package}.{}", record::scenario::EXTENSION));
     let here = std::env::current_dir().unwrap_or_default();
     Ok(path.strip_prefix(here).unwrap_or(&path).to_owned())

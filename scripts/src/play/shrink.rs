@@ -16,7 +16,7 @@ const STANDARD_SEEDS: [u64; 3] = [1, 2, 3];
 const MIN_SERVERS: usize = 3;
 
 /// Normalizing the names takes only a few runs, so it gets this time even after the deadline.
-const RENAME_TIME: Duration = Duration::from_secs(2);
+const NORMALIZE_TIME_LIMIT: Duration = Duration::from_secs(2);
 
 /// A script that reproduces a failure.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ impl Repro {
     /// Estimates how hard the script is to understand. A line that advances all clocks hides much.
     pub(super) fn complexity(&self) -> usize {
         let lines = &self.script.lines;
-        let vague = lines.iter().filter(|it| matches!(verb(it), "run" | "expect")).count();
+        let vague = lines.iter().filter(|it| matches!(command_name(it), "run" | "expect")).count();
         let lucky = STANDARD_SEEDS.iter().filter(|seed| !self.seeds.contains(seed)).count();
         self.script.servers + lines.len() + 3 * vague + 5 * lucky
     }
@@ -62,7 +62,7 @@ pub(super) fn shrink(found: Repro, play: PlayFn<'_>, deadline: Option<Instant>) 
             break;
         }
     }
-    shrinker.deadline = deadline.map(|_| Instant::now() + RENAME_TIME);
+    shrinker.deadline = deadline.map(|_| Instant::now() + NORMALIZE_TIME_LIMIT);
     shrinker.try_candidate(normalize_values(&shrinker.best.script))?;
     shrinker.try_candidate(normalize_servers(&shrinker.best.script))?;
     Ok(shrinker.best)
@@ -81,7 +81,7 @@ impl Shrinker<'_> {
                 continue;
             }
             let (script, end) = (self.play)(&self.best.script, seed)?;
-            let Some(failure) = failure_of(end) else { continue };
+            let Some(failure) = failure_message(end) else { continue };
             self.best.seeds.retain(|seed| STANDARD_SEEDS.contains(seed));
             if self.best.seeds.is_empty() {
                 self.best.script = script;
@@ -121,7 +121,8 @@ impl Shrinker<'_> {
     /// rejected lines, such as a `start` whose `elect` is gone.
     fn try_candidate(&mut self, mut script: Script) -> Result<bool> {
         let (played, end) = loop {
-            if self.is_past_deadline() || !self.tried.insert((script.servers, script.texts())) {
+            if self.is_past_deadline() || !self.tried.insert((script.servers, script.line_texts()))
+            {
                 return Ok(false);
             }
             match (self.play)(&script, self.best.seeds[0])? {
@@ -131,9 +132,9 @@ impl Shrinker<'_> {
                 other => break other,
             }
         };
-        let Some(failure) = failure_of(end) else { return Ok(false) };
+        let Some(failure) = failure_message(end) else { return Ok(false) };
         for &seed in &self.best.seeds[1..] {
-            if failure_of((self.play)(&played, seed)?.1).is_none() {
+            if failure_message((self.play)(&played, seed)?.1).is_none() {
                 return Ok(false);
             }
         }
@@ -143,22 +144,22 @@ impl Shrinker<'_> {
     }
 }
 
-fn failure_of(end: End) -> Option<String> {
+fn failure_message(end: End) -> Option<String> {
     match end {
         End::Failed(kind, failure) if kind != FailureKind::Todo => Some(failure),
         _ => None,
     }
 }
 
-fn verb(line: &Line) -> &str {
+fn command_name(line: &Line) -> &str {
     line.text.split(' ').next().unwrap_or_default()
 }
 
-fn server(word: &str) -> Option<usize> {
+fn parse_server(word: &str) -> Option<usize> {
     word.strip_prefix('S')?.parse().ok()
 }
 
-fn with_line(script: &Script, at: usize, text: String) -> Script {
+fn replace_line(script: &Script, at: usize, text: String) -> Script {
     let mut script = script.clone();
     script.lines[at].text = text;
     script
@@ -176,7 +177,7 @@ fn map_words(script: &Script, change: impl Fn(&str) -> Option<String>) -> Script
 fn simpler_lines(script: &Script) -> Vec<Script> {
     let mut scripts = Vec::new();
     for (at, line) in script.lines.iter().enumerate() {
-        scripts.extend(line.plainer.iter().map(|text| with_line(script, at, text.clone())));
+        scripts.extend(line.plainer.iter().map(|text| replace_line(script, at, text.clone())));
     }
     scripts
 }
@@ -187,12 +188,12 @@ fn fewer_peers(script: &Script) -> Vec<Script> {
     for (at, line) in script.lines.iter().enumerate() {
         let words = Vec::from_iter(line.text.split(' '));
         // The second word is the line's subject.
-        let peers = Vec::from_iter((2..words.len()).filter(|&i| server(words[i]).is_some()));
+        let peers = Vec::from_iter((2..words.len()).filter(|&i| parse_server(words[i]).is_some()));
         if peers.len() < 2 {
             continue;
         }
         for peer in peers {
-            scripts.push(with_line(
+            scripts.push(replace_line(
                 script,
                 at,
                 [&words[..peer], &words[peer + 1..]].concat().join(" "),
@@ -210,7 +211,7 @@ fn fewer_servers(script: &Script) -> Vec<Script> {
             let kept =
                 Vec::from_iter((0..script.servers).filter(|&it| it != first && it != second));
             if kept.len() >= MIN_SERVERS {
-                scripts.push(with_servers(script, &kept));
+                scripts.push(keep_servers(script, &kept));
             }
         }
     }
@@ -219,8 +220,8 @@ fn fewer_servers(script: &Script) -> Vec<Script> {
 }
 
 /// Keeps these servers, and numbers them in this order.
-fn with_servers(script: &Script, kept: &[usize]) -> Script {
-    let script = map_words(script, |word| match server(word) {
+fn keep_servers(script: &Script, kept: &[usize]) -> Script {
+    let script = map_words(script, |word| match parse_server(word) {
         Some(old) => kept.iter().position(|&it| it == old).map(|new| format!("S{new}")),
         None => Some(word.to_owned()),
     });
@@ -239,9 +240,9 @@ fn distinct_words(script: &Script) -> Vec<&str> {
 }
 
 fn normalize_servers(script: &Script) -> Script {
-    let mut order = Vec::from_iter(distinct_words(script).into_iter().filter_map(server));
+    let mut order = Vec::from_iter(distinct_words(script).into_iter().filter_map(parse_server));
     order.extend(Vec::from_iter((0..script.servers).filter(|it| !order.contains(it))));
-    with_servers(script, &order)
+    keep_servers(script, &order)
 }
 
 /// Replaces generated values, such as `c17`, with `a`, `b` and so on.
@@ -260,7 +261,7 @@ mod tests {
 
     /// A `start` needs the election of its server. A `release` fails if a `start` came before, or
     /// by luck: after a `run`, with any seed but 2.
-    fn play(script: &Script, seed: u64) -> Result<(Script, End)> {
+    fn fake_play(script: &Script, seed: u64) -> Result<(Script, End)> {
         let mut played = Script { servers: script.servers, lines: Vec::new() };
         for line in &script.lines {
             played.lines.push(line.clone());
@@ -290,16 +291,16 @@ mod tests {
 
     #[test]
     fn a_script_keeps_only_what_fails_with_all_seeds() {
-        let short = shrink(failing_script(), &mut play, None).unwrap();
+        let short = shrink(failing_script(), &mut fake_play, None).unwrap();
         assert_eq!((short.script.servers, &short.seeds[..]), (3, &[1, 2, 3][..]));
-        assert_eq!(short.script.texts(), ["elect S0 by S1", "start S0 a", "release"]);
+        assert_eq!(short.script.line_texts(), ["elect S0 by S1", "start S0 a", "release"]);
     }
 
     #[test]
     fn after_the_deadline_only_names_are_normalized() {
         let past = Instant::now().checked_sub(Duration::from_millis(1));
-        let same = shrink(failing_script(), &mut play, past).unwrap();
+        let same = shrink(failing_script(), &mut fake_play, past).unwrap();
         let expected = "tick S0;run 1s;elect S1 by S2 S3;tick S4;start S1 a;start S1 b;release";
-        assert_eq!(same.script.texts().join(";"), expected);
+        assert_eq!(same.script.line_texts().join(";"), expected);
     }
 }

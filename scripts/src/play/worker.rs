@@ -29,7 +29,7 @@ pub(super) struct Script {
 }
 
 impl Script {
-    pub(super) fn texts(&self) -> Vec<String> {
+    pub(super) fn line_texts(&self) -> Vec<String> {
         self.lines.iter().map(|line| line.text.clone()).collect()
     }
 }
@@ -53,7 +53,7 @@ impl<'a> Worker<'a> {
     }
 
     /// Returns the words that can continue the next line of a scenario.
-    pub(super) fn next_words(&mut self, scenario: &str, words: &[String]) -> Result<Vec<String>> {
+    pub(super) fn completions(&mut self, scenario: &str, words: &[String]) -> Result<Vec<String>> {
         let question = Question::Complete { scenario: scenario.to_owned(), words: words.to_vec() };
         match self.send_request(&question)?.answers.recv_timeout(REQUEST_TIMEOUT)? {
             Answer::Words(words) => Ok(words),

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
-use super::results::{Failed, Results, Tally, describe_undecided};
+use super::results::{FailureRecord, Results, Tally, describe_undecided};
 
 pub(crate) fn to_xml(results: &Results) -> String {
     let ran = results.tests.iter().filter(|tally| tally.runs > 0);
-    file("dstest", vec![suite("dstest", results.wall_s, ran.map(case))])
+    suites_to_xml("dstest", vec![suite("dstest", results.wall_s, ran.map(test_case))])
 }
 
-pub(crate) fn file(name: &str, suites: Vec<TestSuite>) -> String {
+pub(crate) fn suites_to_xml(name: &str, suites: Vec<TestSuite>) -> String {
     let mut report = Report::new(name);
     report.set_time(suites.iter().filter_map(|suite| suite.time).sum()).add_test_suites(suites);
     report.to_string().expect("text and numbers become XML")
@@ -24,33 +24,33 @@ pub(crate) fn suite(name: &str, seconds: f64, cases: impl Iterator<Item = TestCa
     suite
 }
 
-pub(crate) fn case(tally: &Tally) -> TestCase {
+pub(crate) fn test_case(tally: &Tally) -> TestCase {
     if tally.failed == 0 {
-        return with_status(tally, TestCaseStatus::success());
+        return case_with_status(tally, TestCaseStatus::success());
     }
     let first = tally.failures.iter().min_by_key(|failed| failed.seed);
-    let headline = first.map(Failed::headline).unwrap_or_default();
+    let headline = first.map(FailureRecord::headline).unwrap_or_default();
     let mut status =
-        failure(&format!("{} of {} runs failed: {headline}", tally.failed, tally.runs));
-    let describe = |Failed { seed, message, replay, .. }: &Failed| {
+        failure_status(&format!("{} of {} runs failed: {headline}", tally.failed, tally.runs));
+    let describe = |FailureRecord { seed, message, replay, .. }: &FailureRecord| {
         format!("seed {seed:#x}: {message}\n    {replay}\n")
     };
     status.set_description(escape(&tally.failures.iter().map(describe).collect::<String>()));
-    with_status(tally, status)
+    case_with_status(tally, status)
 }
 
 /// Returns the case of a test that fails because it could not run.
-pub(crate) fn not_run(tally: &Tally, reason: &str) -> TestCase {
-    with_status(tally, failure(reason))
+pub(crate) fn not_run_case(tally: &Tally, reason: &str) -> TestCase {
+    case_with_status(tally, failure_status(reason))
 }
 
-fn failure(message: &str) -> TestCaseStatus {
+fn failure_status(message: &str) -> TestCaseStatus {
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Failure);
     status.set_message(escape(message));
     status
 }
 
-fn with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
+fn case_with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
     let mut case = TestCase::new(escape(&tally.test), status);
     case.set_classname(escape(&tally.package));
     case.set_time(Duration::from_secs_f64(tally.processes.real_s));
@@ -76,7 +76,7 @@ mod tests {
     fn each_test_that_ran_has_a_case() {
         let tests = ["a::x_2A", "a::y_2A", "a::z_2A"].map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
-        let passed = Run { seed: 1, seconds: Some(0.5), measured: None, failure: None };
+        let passed = Run { seed: 1, seconds: Some(0.5), metrics: None, failure: None };
         results.tests[0].add_run(&passed);
         let failure = Failure {
             finding: Default::default(),
@@ -85,7 +85,7 @@ mod tests {
         };
         let failed = Run { seed: 42, failure: Some(failure), ..passed };
         results.tests[1].add_run(&failed);
-        results.tests[1].add_failure(Failed::new(failed, "again".to_owned()));
+        results.tests[1].add_failure(FailureRecord::new(failed, "again".to_owned()));
         let xml = to_xml(&results);
         let lines: Vec<&str> = xml.lines().map(str::trim).collect();
         let counts = r#"name="dstest" tests="2" skipped="0""#;

@@ -6,12 +6,12 @@ use super::Failure;
 
 /// Returns whether the harness ran one test, which passed. The exit status is not enough:
 /// a test can end its process with status 0 before the harness knows the result.
-pub(crate) fn passed(output: &str) -> bool {
+pub(crate) fn has_passed(output: &str) -> bool {
     output.contains("test result: ok. 1 passed;")
 }
 
 /// Returns why a test failed: an unmet `#[should_panic]`, a panic, or a returned error.
-pub(crate) fn failure(output: &str) -> Option<Failure> {
+pub(crate) fn parse_failure(output: &str) -> Option<Failure> {
     let find_message = |starts: &[&str]| {
         let line =
             output.lines().rfind(|line| starts.iter().any(|start| line.starts_with(start)))?;
@@ -45,9 +45,9 @@ mod tests {
     #[test]
     fn only_a_test_that_ran_has_passed() {
         let result = |counts| format!("\ntest result: ok. {counts}; 0 failed; finished in 0.01s\n");
-        assert!(passed(&result("1 passed")));
-        assert!(!passed(&result("0 passed")));
-        assert!(!passed("running 1 test\n"));
+        assert!(has_passed(&result("1 passed")));
+        assert!(!has_passed(&result("0 passed")));
+        assert!(!has_passed("running 1 test\n"));
     }
 
     #[test]

@@ -18,7 +18,7 @@ pub(crate) struct Lock {
     /// The folders that were created for the lock file, innermost first.
     created_folders: Vec<PathBuf>,
     /// The open file. The lock lasts until the file is closed.
-    _locked: File,
+    _handle: File,
 }
 
 impl Lock {
@@ -26,7 +26,7 @@ impl Lock {
     /// batch has locked the folder. Returns `None` if the file system has no locks, or
     /// if dstest cannot write to the folder. In these two cases the batch can run
     /// without a lock, because the lock protects only the logs.
-    pub(crate) fn take(folder: &Path) -> Result<Option<Lock>> {
+    pub(crate) fn acquire(folder: &Path) -> Result<Option<Lock>> {
         record::draft::remove_abandoned(folder);
         let missing = |path: &&Path| !path.as_os_str().is_empty() && !path.exists();
         let created_folders = folder.ancestors().take_while(missing).map(Path::to_owned).collect();
@@ -44,7 +44,7 @@ impl Lock {
                 // The previous batch has just removed the file that we locked, so create
                 // a new file and lock that.
                 Ok(()) if !is_same_file(&locked, &file) => {}
-                Ok(()) => return Ok(Some(Lock { file, created_folders, _locked: locked })),
+                Ok(()) => return Ok(Some(Lock { file, created_folders, _handle: locked })),
             }
         }
     }
@@ -75,16 +75,16 @@ mod tests {
     fn a_folder_has_one_holder_at_a_time() {
         let temp = tempfile::tempdir().unwrap();
         let folder = temp.path().join("a/b");
-        let lock = Lock::take(&folder).unwrap().expect("the folder can be locked");
-        let error = Lock::take(&folder).unwrap_err().to_string();
+        let lock = Lock::acquire(&folder).unwrap().expect("the folder can be locked");
+        let error = Lock::acquire(&folder).unwrap_err().to_string();
         let expected = "a/b is in use by another dstest; choose another folder with -o";
         assert!(error.ends_with(expected), "{error}");
         drop(lock);
         assert!(!temp.path().join("a").exists(), "the created folders are removed");
-        let lock = Lock::take(&folder).unwrap();
+        let lock = Lock::acquire(&folder).unwrap();
         std::fs::write(folder.join("x.log"), "").unwrap();
         drop(lock);
         assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 1, "logs stay");
-        assert!(Lock::take(&folder.join("x.log")).unwrap().is_none());
+        assert!(Lock::acquire(&folder.join("x.log")).unwrap().is_none());
     }
 }

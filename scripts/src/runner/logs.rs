@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-use crate::files::unwritable;
+use crate::files::write_error;
 
 /// The number of bytes to keep from the beginning of a long log, and also from its end.
 /// The limit is needed because a run that hangs in a loop can write for minutes.
@@ -50,13 +50,13 @@ impl LogFolder {
     /// if the log cannot be written. The error names the path.
     pub(crate) fn create_log(&self, log: &Path) -> Result<File> {
         let made = std::fs::create_dir_all(&self.path).and_then(|()| File::create(log));
-        made.with_context(|| unwritable(log))
+        made.with_context(|| write_error(log))
     }
 
     /// Copies the output of a process to the path of a log. The error names the path.
     pub(crate) fn save_log(&self, output: &Path, log: &Path) -> Result<()> {
         copy_truncated(output, &mut self.create_log(log)?, HEAD_TAIL_BYTES)
-            .with_context(|| unwritable(log))
+            .with_context(|| write_error(log))
     }
 }
 

@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
 use super::Clock;
-use super::results::{Tally, Usage};
+use super::results::{ProcessTimes, Tally};
 
 impl Tally {
     /// Adds the runs of another batch, and returns the number of duplicates. If one side contains
@@ -42,7 +42,7 @@ impl Tally {
 
     /// Returns an id for each batch: a hash of its process times, which legacy files have too.
     pub(super) fn batch_ids(&self) -> RangeSet {
-        let Usage { real_s, user_s, system_s } = self.processes;
+        let ProcessTimes { real_s, user_s, system_s } = self.processes;
         let mix = |id: u64, seconds: f64| id.rotate_left(21) ^ (seconds * 1e9).round() as u64;
         match self.batches.is_empty() {
             true => {

@@ -12,7 +12,7 @@
 //! | `raft:X`, `raft:2025` | the tests of the package `raft` that `X` or `2025` selects |
 //! | `figure_8_2C`, `persistence::figure_8_2C` | the name in Rust |
 //! | `TestFigure82C`, `TestFigure83C`, `TestFigure8` | the name in Go, of any year |
-//! | `Persist` | only for [`search`], and if nothing has this name: a fragment of names |
+//! | `Persist` | only for [`select_fuzzy`], and if nothing has this name: a substring |
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -48,7 +48,7 @@ impl Years {
     }
 
     /// Returns the edition whose lab numbers the user means.
-    fn numbering(self) -> &'static Edition {
+    fn edition(self) -> &'static Edition {
         self.chosen.unwrap_or(Edition::until(USUAL_YEAR))
     }
 
@@ -58,8 +58,8 @@ impl Years {
     }
 
     /// Finds a lab by name, preferring the chosen year's.
-    fn lab(self, name: &str) -> Option<&'static Lab> {
-        [self.numbering(), Edition::of_repository()].iter().find_map(|year| year.lab(name).ok())
+    fn find_lab(self, name: &str) -> Option<&'static Lab> {
+        [self.edition(), Edition::of_repository()].iter().find_map(|year| year.lab(name).ok())
     }
 }
 
@@ -82,7 +82,7 @@ impl<'a> TestInfo<'a> {
         let entry = lab.tests().find(|entry| edition.is_called(lab, entry, &test.path));
         let part = match entry {
             Some(entry) => all_parts(lab).find(|part| part_contains(part, entry)),
-            None => edition.parts_of(lab).find(|part| part.filter() == test.last_word()),
+            None => edition.parts_of(lab).find(|part| part.filter() == test.name_suffix()),
         };
         TestInfo { test, lab: Some(lab), entry, suffix: part.map(|part| part.word) }
     }
@@ -93,30 +93,30 @@ impl<'a> TestInfo<'a> {
     }
 
     /// Returns whether the test belongs to a part and is not a variant such as `figure_8_2025`.
-    fn is_standard(&self) -> bool {
+    fn is_base_variant(&self) -> bool {
         self.suffix.is_some_and(|suffix| self.entry.is_none() || split(self.name()).1 == suffix)
     }
 
     /// Returns the lab part that contains the test in the chosen year.
     fn part(&self, years: Years) -> Option<&'static Part> {
-        let parts = || self.lab.into_iter().flat_map(|lab| years.numbering().parts_of(lab));
+        let parts = || self.lab.into_iter().flat_map(|lab| years.edition().parts_of(lab));
         if let (Some(entry), Some(_)) = (self.entry, years.chosen) {
             return parts().find(|part| part_contains(part, entry));
         }
-        let parts = parts().filter(|part| self.is_standard() && self.suffix == Some(part.word));
-        parts.max_by_key(|part| part.filter() == self.test.last_word())
+        let parts = parts().filter(|part| self.is_base_variant() && self.suffix == Some(part.word));
+        parts.max_by_key(|part| part.filter() == self.test.name_suffix())
     }
 
     /// Returns the lab if the chosen year has it.
-    fn lab_of_year(&self, years: Years) -> Option<&'static Lab> {
+    fn lab_in_chosen_year(&self, years: Years) -> Option<&'static Lab> {
         self.lab.filter(|lab| years.chosen.is_some_and(|year| year.parts_of(lab).next().is_some()))
     }
 
     /// Returns whether the name of its lab selects the test.
     fn is_course_test(&self, years: Years) -> bool {
-        match self.lab_of_year(years) {
+        match self.lab_in_chosen_year(years) {
             Some(_) => self.part(years).is_some(),
-            None => self.is_standard(),
+            None => self.is_base_variant(),
         }
     }
 
@@ -146,7 +146,6 @@ fn part_contains(part: &Part, entry: &Entry) -> bool {
     part.tests.iter().any(|test| test.name == entry.name)
 }
 
-/// Returns the parts of a lab in all years.
 fn all_parts(lab: &Lab) -> impl Iterator<Item = &'static Part> {
     COURSE.editions.iter().flat_map(move |edition| edition.parts_of(lab))
 }
@@ -161,7 +160,7 @@ pub(crate) fn select(names: &[String], years: Years, tests: &[Test]) -> Result<V
 
 /// Like [`select`], but falls back to substring matching, as `go test -run` does. This is for
 /// command lines: in a grading scheme, a partial name must remain an error.
-pub(crate) fn search(names: &[String], years: Years, tests: &[Test]) -> Result<Vec<Test>> {
+pub(crate) fn select_fuzzy(names: &[String], years: Years, tests: &[Test]) -> Result<Vec<Test>> {
     select_with(find_name_or_fragment, names, years, tests)
 }
 
@@ -188,7 +187,7 @@ fn select_with(
 
 /// Returns the shortest unambiguous name of a test: its function, qualified by its package or its
 /// module path if a test in `all` has the same name. Tests are given as (package, path).
-pub(crate) fn label<'a>(
+pub(crate) fn display_name<'a>(
     (package, path): (&str, &str),
     all: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> String {
@@ -204,24 +203,23 @@ pub(crate) fn label<'a>(
 
 /// Returns whether a test of this repository is one of the course's tests.
 pub(crate) fn is_course_test(test: &Test) -> bool {
-    TestInfo::new(test, Years::new(None, None)).is_standard()
+    TestInfo::new(test, Years::new(None, None)).is_base_variant()
 }
 
 /// Returns whether a test runs in real time regardless of `LAB_CLOCK`. A run takes many seconds.
 pub(crate) fn starts_processes(test: &Test) -> bool {
-    Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.last_word()))
+    Lab::of(&test.package).is_some_and(|lab| lab.real_time.contains(&test.name_suffix()))
 }
 
 /// Like [`starts_processes`], but includes such a lab's torture tests that are not simulated.
-pub(crate) fn is_always_real(test: &Test) -> bool {
+pub(crate) fn needs_real_clock(test: &Test) -> bool {
     let has_processes = Lab::of(&test.package).is_some_and(|lab| !lab.real_time.is_empty());
     let is_simulated = test.name().starts_with(record::name::SIMULATED);
     starts_processes(test) || has_processes && is_torture(test) && !is_simulated
 }
 
-/// Returns whether a test is one of our torture tests.
 pub(crate) fn is_torture(test: &Test) -> bool {
-    test.last_word() == TORTURE
+    test.name_suffix() == TORTURE
 }
 
 /// Returns whether a test is a torture test that needs none of its lab's optional challenges.
@@ -243,11 +241,11 @@ fn split_package(name: &str) -> (Option<&str>, &str) {
 /// the first that matches a test.
 fn find<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     let (only, name) = split_package(name);
-    let (lab, only_lab) = (years.lab(name), only.and_then(|only| years.lab(only)));
+    let (lab, only_lab) = (years.find_lab(name), only.and_then(|only| years.find_lab(only)));
     let in_group = |info: &TestInfo| {
         only.is_some()
             || years.chosen.is_none()
-            || info.lab_of_year(years).is_some_and(|lab| !lab.is_extra)
+            || info.lab_in_chosen_year(years).is_some_and(|lab| !lab.is_extra)
     };
     let by_lab = |info: &TestInfo| match name {
         "everything" if is_torture(info.test) => in_group(info),
@@ -263,8 +261,8 @@ fn find<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     let is_tag = parts.any(|part| part.tag == name && !part.lab.is_extra);
     let has_helpers = only.is_some() && !years.workspace.helpers.is_empty();
     let last_word = |info: &TestInfo| {
-        [info.test.last_word(), split(info.name()).1].contains(&name)
-            && (!is_tag || has_helpers && name == info.test.last_word())
+        [info.test.name_suffix(), split(info.name()).1].contains(&name)
+            && (!is_tag || has_helpers && name == info.test.name_suffix())
             && (name != TORTURE || in_group(info))
     };
     let by_rust_name = |info: &TestInfo| {
@@ -276,13 +274,13 @@ fn find<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     let wanted = normalize(name);
     let by_go_name = |info: &TestInfo| match info.part(years) {
         Some(part) => wanted == normalize(&format!("{}{}", split(info.name()).0, part.tag)),
-        None => !info.is_standard() && wanted == normalize(info.name()),
+        None => !info.is_base_variant() && wanted == normalize(info.name()),
     };
     // Without the check of the tag, `1` would be the view service's `Test1`.
     let variant = |info: &TestInfo| !is_tag && info.has_go_name(&wanted);
     let of_year = |info: &TestInfo| info.part(years).is_some() && variant(info);
-    let plain = |info: &TestInfo| info.is_standard() && variant(info);
-    let in_repository = |info: &TestInfo| leaf(name) == info.name() && !info.is_standard();
+    let plain = |info: &TestInfo| info.is_base_variant() && variant(info);
+    let in_repository = |info: &TestInfo| leaf(name) == info.name() && !info.is_base_variant();
     // A package of another project may have the name of a lab, but it has none of its parts.
     let labs: BTreeSet<&str> =
         tests.iter().filter(|it| it.suffix.is_some()).map(|it| it.test.package.as_str()).collect();
@@ -328,7 +326,7 @@ fn find_name_or_fragment<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -
     let named = find(name, years, tests);
     let (only, name) = split_package(name);
     let fragment = normalize(name);
-    let is_group = ["all", "everything", OTHER].contains(&name) || years.lab(name).is_some();
+    let is_group = ["all", "everything", OTHER].contains(&name) || years.find_lab(name).is_some();
     if !named.is_empty() || is_group || fragment.len() < MIN_FRAGMENT_LEN {
         return named;
     }
@@ -340,7 +338,7 @@ fn find_name_or_fragment<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -
             None => normalize(info.test.name()),
         };
         let matches = whole.find(&fragment).is_some_and(|at| at == 0 || !name.starts_with("Test"));
-        if matches && only.is_none_or(|only| is_in_package(info, only, years.lab(only))) {
+        if matches && only.is_none_or(|only| is_in_package(info, only, years.find_lab(only))) {
             let is_added = part.is_none_or(|part| part.lab.is_extra);
             let rank = (is_added, is_added && is_of_other_years(info.test.name()));
             by_rank.entry(rank).or_default().push(info.test);
@@ -359,7 +357,7 @@ fn no_match_message(name: &str, years: Years, tests: &[TestInfo]) -> String {
     };
     let other = COURSE.editions.iter().rev().filter(is_new).map(|year| year.year.to_string());
     let other: Vec<String> = other.collect();
-    let (shown, year) = (printing::escaped(name), years.numbering().year);
+    let (shown, year) = (printing::escaped(name), years.edition().year);
     match &other[..] {
         [] => {}
         [other] => return format!("no test matches `{shown}` in {year}; try --year {other}"),

@@ -18,13 +18,13 @@ pub(crate) fn build(
     metadata: &Metadata,
     is_release: impl Fn(u64) -> bool,
 ) -> Result<Vec<Test>> {
-    let (labs, count) = choose(names, years, metadata)?;
+    let (labs, count) = choose_packages(names, years, metadata)?;
     workspace.release = is_release(count);
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
-    workspace.tests_with(&labs, || {
-        environment::query_cargo(workspace.run_tests(&labs)).unwrap_or_else(|error| {
+    workspace.tests_with_env(&labs, || {
+        environment::query_cargo(workspace.test_command(&labs)).unwrap_or_else(|error| {
             printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
             Default::default()
         })
@@ -34,12 +34,12 @@ pub(crate) fn build(
 /// Returns the packages that contain the named tests, and the number of these tests. Looks for each
 /// name in the course's labs, then in other packages, then in the labs' unit tests, which need an
 /// extra build. A name that matches nothing is treated as a substring.
-fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64)> {
+fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64)> {
     let mut labs = metadata.labs();
     if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
         labs.clear();
     }
-    let (mut others, whole_labs): (Vec<_>, Vec<_>) = (metadata.with_tests().into_iter())
+    let (mut others, whole_labs): (Vec<_>, Vec<_>) = (metadata.packages_with_tests().into_iter())
         .partition(|other| labs.iter().all(|lab| lab.package != other.package));
     if labs.is_empty() && others.is_empty() {
         let root = printing::escaped_name(&metadata.workspace_root);
@@ -59,8 +59,8 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
             Err(_) if labs.is_empty() => return Ok((others, 1)),
             Err(error) => {
                 let Ok(tests) = names::select(name, years, &scan_tests(&whole_labs)) else {
-                    let elsewhere = |_| names::search(name, years, &scan_tests(&others));
-                    let found = names::search(name, years, &lab_tests).or_else(elsewhere);
+                    let elsewhere = |_| names::select_fuzzy(name, years, &scan_tests(&others));
+                    let found = names::select_fuzzy(name, years, &lab_tests).or_else(elsewhere);
                     named.extend(found.map_err(|_| error)?);
                     continue;
                 };
@@ -79,10 +79,9 @@ fn choose(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<La
     Ok((labs, named.len() as u64))
 }
 
-/// Returns the tests in the sources of these packages.
 pub(crate) fn scan_tests(packages: &[Lab]) -> Vec<Test> {
     let of_package = |lab: &Lab| {
-        let paths = lab.sources.iter().flat_map(|folder| handout::sources::tests_in(folder));
+        let paths = lab.test_folders.iter().flat_map(|folder| handout::sources::tests_in(folder));
         let paths = paths.chain(lab.custom_harnesses().map(str::to_owned));
         paths.map(|path| Test::new(&lab.package, &path)).collect::<Vec<_>>()
     };

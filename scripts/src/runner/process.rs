@@ -17,16 +17,16 @@ pub(crate) struct Process {
     group: ProcessGroup,
     started: Instant,
     /// When the child has ended, this channel gets a message or closes.
-    ended: Receiver<()>,
+    exit_receiver: Receiver<()>,
 }
 
 /// How a child ended, and the time that it used.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ExitInfo {
     pub(crate) status: ExitStatus,
-    pub(crate) wall: Duration,
-    pub(crate) user: Duration,
-    pub(crate) system: Duration,
+    pub(crate) wall_time: Duration,
+    pub(crate) user_time: Duration,
+    pub(crate) system_time: Duration,
 }
 
 impl Process {
@@ -38,10 +38,10 @@ impl Process {
         let (sender, ended) = channel();
         std::thread::spawn(move || {
             await_end();
-            // Ignore an error: `Process::end` may have dropped the receiver.
+            // Ignore an error: `kill_and_reap` may have dropped the receiver.
             let _ = sender.send(());
         });
-        Ok(Process { group, started, ended })
+        Ok(Process { group, started, exit_receiver: ended })
     }
 
     /// Returns the id of the child, which is also the id of its group.
@@ -52,14 +52,14 @@ impl Process {
     /// Waits up to `timeout` and returns whether the child has ended.
     pub(crate) fn wait(&self, timeout: Duration) -> bool {
         use std::sync::mpsc::RecvTimeoutError::Timeout;
-        self.ended.recv_timeout(timeout) != Err(Timeout)
+        self.exit_receiver.recv_timeout(timeout) != Err(Timeout)
     }
 
     /// Kills the remaining processes of the group.
-    pub(crate) fn end(self) -> ExitInfo {
-        let wall = self.started.elapsed();
-        let (status, [user, system]) = self.group.kill_and_reap();
-        ExitInfo { status, wall, user, system }
+    pub(crate) fn kill_and_reap(self) -> ExitInfo {
+        let wall_time = self.started.elapsed();
+        let (status, [user_time, system_time]) = self.group.kill_and_reap();
+        ExitInfo { status, wall_time, user_time, system_time }
     }
 }
 
@@ -77,9 +77,9 @@ mod tests {
     fn the_status_of_a_child_is_returned() {
         let process = shell("sleep 0.05; exit 7");
         assert!(process.wait(Duration::from_secs(60)));
-        let ended = process.end();
+        let ended = process.kill_and_reap();
         assert_eq!(ended.status.code(), Some(7));
-        assert!(ended.wall >= Duration::from_millis(50), "{ended:?}");
+        assert!(ended.wall_time >= Duration::from_millis(50), "{ended:?}");
     }
 
     #[test]
@@ -94,7 +94,7 @@ mod tests {
             }
             assert!(!process.wait(Duration::from_millis(10)));
         };
-        let ended = process.end();
+        let ended = process.kill_and_reap();
         assert_eq!(ended.status.signal(), Some(libc::SIGKILL));
         // The helper has a new parent, which may need a moment to reap it. So wait.
         for _ in 0..500 {

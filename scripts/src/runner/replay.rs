@@ -4,18 +4,18 @@ use std::path::{Path, PathBuf};
 
 use record::replay::{Replay, VARIABLES};
 
-use super::results::Failed;
+use super::results::FailureRecord;
 use super::workspace::{Harness, Test, Workspace};
-use super::{Clock, Outcome, Purpose, Run, Runner, Seeds};
+use super::{Clock, Outcome, Run, RunMode, Runner, Seeds};
 
 /// Builds the commands with which the user can replay runs.
 #[derive(Debug)]
-pub(crate) struct Command {
+pub(crate) struct CommandBuilder {
     /// The settings that all runs share.
     template: Replay,
 }
 
-impl Command {
+impl CommandBuilder {
     /// Creates the command for the tests of a workspace. `named` is its `Cargo.toml`, if
     /// Cargo may not find this file from the current folder. `environment` returns the value
     /// of a variable.
@@ -38,7 +38,7 @@ impl Command {
                 template.set(name, &value);
             }
         }
-        Command { template }
+        CommandBuilder { template }
     }
 
     /// Makes the command run each server as a process, if `has_processes` is true.
@@ -57,28 +57,29 @@ impl Command {
         replay.ignored = test.is_ignored.then_some("--ignored");
         match test.harness {
             Harness::Libtest => replay.test = Some(test.path.clone()),
-            Harness::Own("lib") => replay.target = Some("--lib".to_owned()),
-            Harness::Own(table) => replay.target = Some(format!("--{table} {}", test.path)),
+            Harness::Custom("lib") => replay.target = Some("--lib".to_owned()),
+            Harness::Custom(table) => replay.target = Some(format!("--{table} {}", test.path)),
         }
         replay
     }
 
     /// Returns the details of a failed run, with its commands.
-    pub(crate) fn failed(&self, test: &Test, run: Run) -> Failed {
+    pub(crate) fn failure_record(&self, test: &Test, run: Run) -> FailureRecord {
         let mut replay = self.for_run(test, run.seed);
         let mut explain = None;
-        if let Some(measured) = &run.measured
-            && measured.is_simulation()
+        if let Some(metrics) = &run.metrics
+            && metrics.is_simulation()
         {
-            replay.swept.clone_from(&measured.edits);
-            explain = replay.explain_line_of(if is_installed() { "lab" } else { "cargo lab" });
+            replay.swept.clone_from(&metrics.injected_faults);
+            explain =
+                replay.explain_line_of(if is_cargo_installed() { "lab" } else { "cargo lab" });
         }
-        Failed { explain, ..Failed::new(run, replay.line()) }
+        FailureRecord { explain, ..FailureRecord::new(run, replay.line()) }
     }
 }
 
 /// Returns whether this binary came from `cargo install`, whose users lack our Cargo aliases.
-fn is_installed() -> bool {
+fn is_cargo_installed() -> bool {
     let program = std::env::current_exe().unwrap_or_default();
     program.ancestors().nth(2).is_some_and(|root| root.join(".crates.toml").exists())
 }
@@ -94,14 +95,14 @@ pub(crate) fn rerun(
     bundles: &Path,
 ) -> std::io::Result<(Outcome, Option<String>)> {
     let seeds = Seeds { start: run.seed, count: 1 };
-    let outcome = runner.run(test, seeds, Purpose::Replay(verbose.clamp(1, 2), bundles))?;
+    let outcome = runner.run(test, seeds, RunMode::Replay(verbose.clamp(1, 2), bundles))?;
     let warning = outcome.runs.first().and_then(|again| mismatch_warning(run, again));
     Ok((outcome, warning))
 }
 
 /// Returns whether only the first run reached its report. Logging can make the replay time out.
 pub(crate) fn lacks_report(first: &Run, again: &Run) -> bool {
-    first.measured.is_some() && again.measured.is_none() && again.failure.is_some()
+    first.metrics.is_some() && again.metrics.is_none() && again.failure.is_some()
 }
 
 /// Returns a warning that says how two runs of one seed differ.
@@ -111,7 +112,7 @@ fn mismatch_warning(first: &Run, again: &Run) -> Option<String> {
             "the run with debug lines has not finished: this is the first run's log".into(),
         );
     }
-    let hash = |run: &Run| run.measured.as_ref().map(|measured| measured.hash.clone());
+    let hash = |run: &Run| run.metrics.as_ref().map(|metrics| metrics.hash.clone());
     let text = if again.failure.is_none() {
         "the same seed passes when it is run again: the run depends on more than its seed"
     } else if again.failure != first.failure {
@@ -122,7 +123,7 @@ fn mismatch_warning(first: &Run, again: &Run) -> Option<String> {
         return None;
     };
     // Only the tester knows this variable.
-    let advice = first.measured.as_ref().map(|_| " (LAB_CHECK=1 finds the first difference)");
+    let advice = first.metrics.as_ref().map(|_| " (LAB_CHECK=1 finds the first difference)");
     Some(format!("{text}{}", advice.unwrap_or_default()))
 }
 
@@ -135,23 +136,23 @@ mod tests {
     fn the_command_repeats_clock_profile_and_workspace() {
         let mut workspace = Workspace { release: true, ..Workspace::at(Path::new("")) };
         let test = Test::new("raft", "persistence::figure_8_2C");
-        let line = |command: Command| command.for_run(&test, 42).line();
+        let line = |command: CommandBuilder| command.for_run(&test, 42).line();
         let nothing = |_: &str| None;
         let preempt = |name: &str| (name == "LAB_PREEMPT").then(|| "1".to_owned());
         assert_eq!(
-            line(Command::new(Clock::Virtual, &workspace, None, nothing)),
+            line(CommandBuilder::new(Clock::Virtual, &workspace, None, nothing)),
             "LAB_SEED=0x2a cargo test --release -p raft persistence::figure_8_2C -- \
              --exact --nocapture"
         );
         let manifest = PathBuf::from("/my labs/Cargo.toml");
         assert!(
-            line(Command::new(Clock::Virtual, &workspace, Some(&manifest), nothing))
+            line(CommandBuilder::new(Clock::Virtual, &workspace, Some(&manifest), nothing))
                 .contains(" --manifest-path '/my labs/Cargo.toml' -p raft ")
         );
         workspace.release = false;
         let manifest = PathBuf::from("/w/Cargo.toml");
         assert_eq!(
-            line(Command::new(Clock::Real, &workspace, Some(&manifest), preempt)),
+            line(CommandBuilder::new(Clock::Real, &workspace, Some(&manifest), preempt)),
             "LAB_SEED=0x2a LAB_CLOCK=real LAB_PREEMPT=1 cargo test --manifest-path /w/Cargo.toml -p raft \
              persistence::figure_8_2C -- --exact --nocapture"
         );
@@ -162,7 +163,7 @@ mod tests {
         let run = |message: Option<&str>, hash: &str| Run {
             seed: 1,
             seconds: None,
-            measured: Some(Metrics { hash: hash.to_owned(), ..Metrics::default() }),
+            metrics: Some(Metrics { hash: hash.to_owned(), ..Metrics::default() }),
             failure: message.map(|message| Failure {
                 finding: Default::default(),
                 message: message.to_owned(),

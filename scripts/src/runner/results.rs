@@ -13,11 +13,11 @@ use serde::{Deserialize, Serialize};
 
 use super::merge::RangeSet;
 use super::process::ExitInfo;
-use super::statistics::{Moments, wilson};
+use super::statistics::{Moments, wilson_interval};
 use super::workspace::Test;
 use super::{Clock, Failure, Run};
 use crate::go_times;
-use crate::plural::counted;
+use crate::plural::pluralize;
 
 const FORMAT_VERSION: u32 = 1;
 
@@ -25,7 +25,6 @@ const FORMAT_VERSION: u32 = 1;
 /// of two such counts does not overflow.
 const MAX_COUNT: u64 = 1 << 53;
 
-/// The results of a batch.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Results {
     /// The version of the file format.
@@ -35,7 +34,6 @@ pub(crate) struct Results {
     pub(crate) wall_s: f64,
     /// Whether the batch ended before it had made all runs.
     pub(crate) interrupted: bool,
-    /// The results of each test.
     pub(crate) tests: Vec<Tally>,
 }
 
@@ -47,7 +45,6 @@ pub(crate) struct Tally {
     pub(crate) test: String,
     /// Finished runs.
     pub(crate) runs: u64,
-    /// Failed runs.
     pub(crate) failed: u64,
     /// The clock that the tester has reported for the runs. A test may insist on one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,14 +69,14 @@ pub(crate) struct Tally {
     #[serde(default, skip_serializing_if = "Coverage::is_empty")]
     pub(crate) coverage: Coverage<u64>,
     /// The time that all processes of the test used.
-    pub(crate) processes: Usage,
+    pub(crate) processes: ProcessTimes,
     /// The failed runs, in the order in which they ended.
-    pub(crate) failures: Vec<Failed>,
+    pub(crate) failures: Vec<FailureRecord>,
 }
 
 /// Time that processes used, in seconds.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Usage {
+pub(crate) struct ProcessTimes {
     /// On the wall clock.
     pub(crate) real_s: f64,
     /// CPU time in user code.
@@ -88,9 +85,8 @@ pub(crate) struct Usage {
     pub(crate) system_s: f64,
 }
 
-/// A failed run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Failed {
+pub(crate) struct FailureRecord {
     /// The seed. It is written as text, because many JSON readers do not keep all 64 bits
     /// of a number.
     #[serde(with = "hexadecimal")]
@@ -119,16 +115,14 @@ pub(crate) struct Failed {
 /// Failures of one kind.
 #[derive(Debug)]
 pub(crate) struct FailureGroup<'a> {
-    /// Number of failures.
     pub(crate) count: u64,
     /// The failure with the smallest seed, and its test.
-    pub(crate) first: (&'a Tally, &'a Failed),
+    pub(crate) first: (&'a Tally, &'a FailureRecord),
     /// Number of failures in each test.
     pub(crate) tests: BTreeMap<String, u64>,
-    /// Number of failures with a log.
-    pub(crate) logs: u64,
+    pub(crate) log_count: u64,
     /// Among the failures with a bundle, the failure with the smallest seed.
-    pub(crate) with_bundle: Option<&'a Failed>,
+    pub(crate) with_bundle: Option<&'a FailureRecord>,
 }
 
 impl Results {
@@ -139,17 +133,15 @@ impl Results {
     }
 
     /// Returns the shortest unambiguous name of a test.
-    pub(crate) fn label(&self, tally: &Tally) -> String {
+    pub(crate) fn display_name(&self, tally: &Tally) -> String {
         let all = self.tests.iter().map(|tally| (&*tally.package, &*tally.test));
-        super::names::label((&tally.package, &tally.test), all)
+        super::names::display_name((&tally.package, &tally.test), all)
     }
 
-    /// Returns the number of runs of all tests.
     pub(crate) fn runs(&self) -> u64 {
         total(&self.tests, |tally| tally.runs)
     }
 
-    /// Returns the number of failed runs of all tests.
     pub(crate) fn failed(&self) -> u64 {
         total(&self.tests, |tally| tally.failed)
     }
@@ -171,13 +163,13 @@ impl Results {
                 None => self.tests.push(theirs),
             }
         }
-        self.check().map(|()| duplicates)
+        self.validate().map(|()| duplicates)
     }
 
     /// Returns an error for impossible results, which a file may contain.
-    fn check(&self) -> Result<()> {
+    fn validate(&self) -> Result<()> {
         for tally in &self.tests {
-            tally.check().with_context(|| format!("test {:?}", tally.test))?;
+            tally.validate().with_context(|| format!("test {:?}", tally.test))?;
         }
         let counts: [fn(&Tally) -> u64; 2] = [|tally| tally.runs, |tally| tally.unknown];
         if !is_in_range(self.wall_s)
@@ -189,14 +181,14 @@ impl Results {
     }
 
     /// Returns all failures grouped by kind, the most frequent first.
-    pub(crate) fn groups(&self) -> Vec<FailureGroup<'_>> {
-        let mut groups: BTreeMap<Signature, FailureGroup> = BTreeMap::new();
+    pub(crate) fn failure_groups(&self) -> Vec<FailureGroup<'_>> {
+        let mut groups: BTreeMap<FailureSignature, FailureGroup> = BTreeMap::new();
         for tally in &self.tests {
             for failed in &tally.failures {
                 let new = || FailureGroup::new(tally, failed);
                 groups.entry(failed.signature()).or_insert_with(new).add(
                     tally,
-                    self.label(tally),
+                    self.display_name(tally),
                     failed,
                 );
             }
@@ -212,7 +204,7 @@ impl Results {
         if results.format != FORMAT_VERSION {
             bail!("the file has format {}, not {FORMAT_VERSION}", results.format);
         }
-        results.check()?;
+        results.validate()?;
         Ok(results)
     }
 
@@ -222,8 +214,8 @@ impl Results {
         let mut value = serde_json::to_value(self).expect("text and numbers become JSON");
         let tests = value["tests"].as_array_mut().expect("`tests` is a list");
         for (entry, tally) in tests.iter_mut().zip(&self.tests) {
-            let (low, high) = tally.interval();
-            entry["failure_rate"] = tally.rate().into();
+            let (low, high) = tally.confidence_interval();
+            entry["failure_rate"] = tally.failure_rate().into();
             entry["failure_rate_95"] = vec![low, high].into();
             entry["go_s"] = tally.go_seconds().into();
         }
@@ -235,14 +227,14 @@ impl Results {
 
 impl<'a> FailureGroup<'a> {
     /// Creates the group of a failure, without counting it.
-    fn new(tally: &'a Tally, failed: &'a Failed) -> Self {
+    fn new(tally: &'a Tally, failed: &'a FailureRecord) -> Self {
         let tests = BTreeMap::new();
-        FailureGroup { count: 0, first: (tally, failed), tests, logs: 0, with_bundle: None }
+        FailureGroup { count: 0, first: (tally, failed), tests, log_count: 0, with_bundle: None }
     }
 
-    fn add(&mut self, tally: &'a Tally, label: String, failed: &'a Failed) {
+    fn add(&mut self, tally: &'a Tally, label: String, failed: &'a FailureRecord) {
         self.count += 1;
-        self.logs += u64::from(failed.log.is_some());
+        self.log_count += u64::from(failed.log.is_some());
         *self.tests.entry(label).or_default() += 1;
         if failed.seed < self.first.1.seed {
             self.first = (tally, failed);
@@ -254,7 +246,6 @@ impl<'a> FailureGroup<'a> {
 }
 
 impl Tally {
-    /// Creates the results of a test that has not run.
     pub(crate) fn new(test: &Test) -> Self {
         Tally { package: test.package.clone(), test: test.path.clone(), ..Tally::default() }
     }
@@ -272,30 +263,29 @@ impl Tally {
         if let Some(seconds) = run.seconds {
             self.time_s.add(seconds);
         }
-        if let Some(measured) = &run.measured {
-            self.clock = measured.clock;
-            self.virtual_s.add(measured.lab_seconds);
-            self.rpcs.add(measured.rpcs as f64);
-            self.unknown = self.unknown.saturating_add(measured.unknown);
-            self.coverage.add(&measured.coverage);
+        if let Some(metrics) = &run.metrics {
+            self.clock = metrics.clock;
+            self.virtual_s.add(metrics.clock_seconds);
+            self.rpcs.add(metrics.rpcs as f64);
+            self.unknown = self.unknown.saturating_add(metrics.undecided_checks);
+            self.coverage.add(&metrics.coverage);
         }
     }
 
     /// Adds the time that a process used.
-    pub(crate) fn add_process(&mut self, ended: &ExitInfo) {
-        self.processes.real_s += ended.wall.as_secs_f64();
-        self.processes.user_s += ended.user.as_secs_f64();
-        self.processes.system_s += ended.system.as_secs_f64();
+    pub(crate) fn add_process(&mut self, exit: &ExitInfo) {
+        self.processes.real_s += exit.wall_time.as_secs_f64();
+        self.processes.user_s += exit.user_time.as_secs_f64();
+        self.processes.system_s += exit.system_time.as_secs_f64();
     }
 
-    /// Adds the details of a failed run.
-    pub(crate) fn add_failure(&mut self, failed: Failed) {
+    pub(crate) fn add_failure(&mut self, failed: FailureRecord) {
         self.failures.push(failed);
         assert!(self.failures.len() as u64 <= self.failed, "only failed runs have failures");
     }
 
     /// Returns an error for an impossible tally, such as more failures than runs.
-    fn check(&self) -> Result<()> {
+    fn validate(&self) -> Result<()> {
         let Tally { runs, failed, unknown, failures, processes, .. } = self;
         let moments = [&self.time_s, &self.virtual_s, &self.rpcs];
         let used = [processes.real_s, processes.user_s, processes.system_s];
@@ -331,13 +321,13 @@ impl Tally {
         self.failures.extend(other.failures);
     }
 
-    pub(crate) fn rate(&self) -> f64 {
+    pub(crate) fn failure_rate(&self) -> f64 {
         if self.runs == 0 { 0.0 } else { self.failed as f64 / self.runs as f64 }
     }
 
     /// Returns the 95 % confidence interval of the failure rate.
-    pub(crate) fn interval(&self) -> (f64, f64) {
-        wilson(self.failed, self.runs)
+    pub(crate) fn confidence_interval(&self) -> (f64, f64) {
+        wilson_interval(self.failed, self.runs)
     }
 
     /// Returns the seconds of a run in Go, if they were measured.
@@ -350,7 +340,7 @@ impl Tally {
 /// histories may be wrong, so every report of a result must include this note.
 pub(crate) fn describe_undecided<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> Option<String> {
     let unknown = tests.into_iter().map(|tally| tally.unknown).fold(0, u64::saturating_add);
-    (unknown > 0).then(|| format!("{} could not be decided", counted(unknown, "check")))
+    (unknown > 0).then(|| format!("{} could not be decided", pluralize(unknown, "check")))
 }
 
 const RANGE_ERROR: &str = "a figure is negative or impossibly large";
@@ -370,14 +360,14 @@ fn is_in_range(figure: f64) -> bool {
 /// `#` replaces each number, because indexes, terms and server ids differ from run to run. `None`
 /// replaces `Some(#)`, because one run may print `None` where another run prints `Some(7)`. Votes
 /// differ in the same way.
-pub(crate) type Signature = (String, Option<String>);
+pub(crate) type FailureSignature = (String, Option<String>);
 
-impl Failed {
+impl FailureRecord {
     /// Creates the details of a failed run, without log and bundle.
     pub(crate) fn new(run: Run, replay: String) -> Self {
         let Failure { message, place, finding } = run.failure.expect("the run failed");
-        let hash = run.measured.map(|measured| measured.hash);
-        Failed {
+        let hash = run.metrics.map(|metrics| metrics.hash);
+        FailureRecord {
             seed: run.seed,
             message,
             place,
@@ -390,7 +380,7 @@ impl Failed {
         }
     }
 
-    pub(crate) fn signature(&self) -> Signature {
+    pub(crate) fn signature(&self) -> FailureSignature {
         let mut message = String::new();
         // Use only the first line: further lines, such as a list of threads, differ from run
         // to run.
@@ -445,9 +435,9 @@ mod tests {
                 message: message.to_owned(),
                 place: Some("a.rs:1".to_owned()),
             };
-            let run = Run { seed, seconds: Some(1.0), measured: None, failure: Some(failure) };
+            let run = Run { seed, seconds: Some(1.0), metrics: None, failure: Some(failure) };
             tally.add_run(&run);
-            tally.add_failure(Failed::new(run, "replay".to_owned()));
+            tally.add_failure(FailureRecord::new(run, "replay".to_owned()));
         }
         tally
     }
@@ -462,7 +452,7 @@ mod tests {
             tally("a::x_2A", &[(9, "server 10 and Some(2) differ"), (4, "no leader")]),
             tally("a::y_2A", &[(7, "server 1 and None differ")]),
         ]);
-        let groups = results.groups();
+        let groups = results.failure_groups();
         assert_eq!(groups.iter().map(|group| group.count).collect::<Vec<_>>(), [2, 1]);
         assert_eq!((groups[0].first.0.name(), groups[0].first.1.seed), ("y_2A", 7));
         assert_eq!(groups[0].tests, BTreeMap::from([("x_2A".into(), 1), ("y_2A".into(), 1)]));

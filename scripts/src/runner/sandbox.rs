@@ -37,11 +37,12 @@ const SYSTEM_PATHS: [&str; 8] = [
     "/etc/ld.so.conf",
 ];
 
-/// The resource limits of a program.
+/// Resource limits. Keep the names: the `Debug` output is part of a stored grade's fingerprint.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Limits {
+    /// CPU time in seconds.
     pub(crate) cpu: u64,
-    /// Resident memory. Memory that is only reserved, such as thread stacks, does not count.
+    /// Resident memory in MiB. Memory that is only reserved, such as thread stacks, does not count.
     pub(crate) memory: u64,
     /// The size of a file in MiB. With bubblewrap, also the size of all temporary files.
     pub(crate) files: u64,
@@ -73,7 +74,7 @@ pub(crate) struct Sandbox {
     /// The files and folders that the program may change.
     pub(crate) writable: Vec<PathBuf>,
     /// A folder to hide from an isolated program, even if it is under a system path.
-    pub(crate) secret: Option<PathBuf>,
+    pub(crate) hidden_folder: Option<PathBuf>,
 }
 
 impl Sandbox {
@@ -86,12 +87,12 @@ impl Sandbox {
             is_low_priority: false,
             readable: Vec::new(),
             writable: Vec::new(),
-            secret: None,
+            hidden_folder: None,
         }
     }
 
     /// Uses bubblewrap if it works with all our options. The error says why it does not.
-    pub(crate) fn isolate(&mut self) -> Result<()> {
+    pub(crate) fn enable_isolation(&mut self) -> Result<()> {
         let mut reason = String::new();
         for isolation in [Isolation::Full, Isolation::NoTmpfsLimit] {
             let mut probe = Sandbox { isolation, ..self.clone() }.wrap(&Command::new("true"));
@@ -112,7 +113,7 @@ impl Sandbox {
         ))
     }
 
-    pub(crate) fn isolates(&self) -> bool {
+    pub(crate) fn is_isolated(&self) -> bool {
         self.isolation != Isolation::None
     }
 
@@ -128,7 +129,7 @@ impl Sandbox {
     /// the environment variables that were set on `inner`, and PATH. The caller sets
     /// the standard streams.
     pub(crate) fn wrap(&self, inner: &Command) -> Command {
-        let mut command = if self.isolates() {
+        let mut command = if self.is_isolated() {
             let mut command = Command::new(BUBBLEWRAP);
             self.add_isolation(&mut command);
             if let Some(folder) = inner.get_current_dir() {
@@ -142,10 +143,10 @@ impl Sandbox {
         command.args(inner.get_args()).env_clear();
         command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
         command.envs(inner.get_envs().filter_map(|(name, value)| Some((name, value?))));
-        if self.isolates() || self.user.is_some() {
+        if self.is_isolated() || self.user.is_some() {
             command.env("TMPDIR", "/tmp");
         }
-        if let Some(folder) = inner.get_current_dir().filter(|_| !self.isolates()) {
+        if let Some(folder) = inner.get_current_dir().filter(|_| !self.is_isolated()) {
             command.current_dir(folder);
         }
         // Add slack, so that `exceeded_limit`, which sums all processes, hits the CPU limit first.
@@ -171,7 +172,7 @@ impl Sandbox {
         // Containers often have their project in /usr/src.
         let is_seen =
             |secret: &&PathBuf| SYSTEM_PATHS.iter().any(|system| secret.starts_with(system));
-        let covered = self.secret.as_ref().filter(is_seen);
+        let covered = self.hidden_folder.as_ref().filter(is_seen);
         if let Some(secret) = covered {
             command.arg("--tmpfs").arg(secret);
         }
@@ -192,9 +193,9 @@ impl Sandbox {
     pub(crate) fn exceeded_limit(&self, process: &Process) -> Option<String> {
         let Limits { cpu, memory, processes, .. } = self.limits;
         let usage = platform::resource_usage(process.id());
-        if usage.cpu > Duration::from_secs(cpu) {
+        if usage.cpu_time > Duration::from_secs(cpu) {
             Some(format!("used more than {cpu} s of CPU time"))
-        } else if usage.memory > memory << 20 {
+        } else if usage.memory_bytes > memory << 20 {
             Some(format!("used more than {memory} MiB of memory"))
         } else if usage.processes > processes {
             Some(format!("started more than {processes} processes"))
@@ -203,26 +204,26 @@ impl Sandbox {
         }
     }
 
-    /// Describes the limit for which the OS killed a program. `status` is from [`Sandbox::status`].
+    /// Describes the limit for which the OS killed a program. `status` is from `inner_status`.
     pub(crate) fn kill_reason(&self, status: ExitStatus) -> Option<String> {
         let Limits { cpu, files, .. } = self.limits;
         Some(match platform::kill_reason(status)? {
-            KillReason::Cpu => format!("used more than {cpu} s of CPU time"),
-            KillReason::Files => format!("wrote a file of more than {files} MiB"),
+            KillReason::CpuLimit => format!("used more than {cpu} s of CPU time"),
+            KillReason::FileSizeLimit => format!("wrote a file of more than {files} MiB"),
             KillReason::System => KILLED_MESSAGE.to_owned(),
         })
     }
 
     /// Returns the status of the program inside the sandbox. If a signal has killed the
     /// program, bubblewrap ends with the number of the signal plus 128.
-    pub(crate) fn status(&self, status: ExitStatus) -> ExitStatus {
-        let signal = status.code().filter(|code| self.isolates() && *code > 128);
+    pub(crate) fn inner_status(&self, status: ExitStatus) -> ExitStatus {
+        let signal = status.code().filter(|code| self.is_isolated() && *code > 128);
         signal.map_or(status, |code| platform::status_from_signal(code - 128))
     }
 }
 
 /// Returns whether a message shows that the host lacked resources that the limits allow.
-pub(crate) fn is_shortage(line: &str) -> bool {
+pub(crate) fn is_resource_shortage(line: &str) -> bool {
     let texts = [
         KILLED_MESSAGE,
         "bwrap: ",
@@ -235,13 +236,13 @@ pub(crate) fn is_shortage(line: &str) -> bool {
 
 /// Captures a program's output in bounded memory, by truncating its middle.
 #[derive(Debug)]
-pub(crate) struct Capture {
+pub(crate) struct OutputCapture {
     buffer: Arc<Mutex<Vec<u8>>>,
     /// Closes at the end of the output.
     eof: Receiver<()>,
 }
 
-impl Capture {
+impl OutputCapture {
     /// Redirects both output streams of a command. Drop the command after spawning it.
     pub(crate) fn attach(command: &mut Command) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
@@ -260,7 +261,7 @@ impl Capture {
                 }
             }
         })?;
-        Ok(Capture { buffer, eof })
+        Ok(OutputCapture { buffer, eof })
     }
 
     /// Returns the output of a program that has ended. Without bubblewrap, a process that has left
@@ -281,7 +282,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut command =
             sandbox.wrap(Command::new("sh").args(["-c", script]).current_dir(&folder));
-        let capture = Capture::attach(&mut command).unwrap();
+        let capture = OutputCapture::attach(&mut command).unwrap();
         let status = command.status().unwrap();
         drop(command);
         (sandbox.kill_reason(status), String::from_utf8(capture.finish()).unwrap())
@@ -308,18 +309,18 @@ mod tests {
             run("exec head -c 2000000 /dev/zero >a").0.unwrap(),
             "wrote a file of more than 1 MiB"
         );
-        assert!(is_shortage(&run("kill -9 $$").0.unwrap()));
+        assert!(is_resource_shortage(&run("kill -9 $$").0.unwrap()));
     }
 
     #[test]
     fn a_folder_under_a_system_path_can_be_hidden() {
         let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
-        if let Err(reason) = sandbox.isolate() {
+        if let Err(reason) = sandbox.enable_isolation() {
             assert!(std::env::var_os("CI").is_none(), "{reason}");
             return printing::error_line!("warning: not tested: {reason}");
         }
         let folder = tempfile::tempdir().unwrap();
-        sandbox.secret = Some("/usr/share".into());
+        sandbox.hidden_folder = Some("/usr/share".into());
         sandbox.readable = vec![[folder.path().to_owned(), "/usr/share/bench".into()]];
         let script = "touch /usr/share/new; ls /usr/share";
         let output = sandbox.wrap(Command::new("sh").args(["-c", script])).output().unwrap();

@@ -8,20 +8,19 @@ pub(crate) struct Seeds {
 }
 
 impl Seeds {
-    /// Returns the seed at an offset.
-    pub(crate) fn at(self, offset: u64) -> u64 {
+    pub(crate) fn nth(self, offset: u64) -> u64 {
         self.start.wrapping_add(offset)
     }
 
     /// Returns up to `count` seeds from the start, and the rest.
     pub(crate) fn split(self, count: u64) -> (Seeds, Seeds) {
         let count = count.min(self.count);
-        let rest = Seeds { start: self.at(count), count: self.count - count };
+        let rest = Seeds { start: self.nth(count), count: self.count - count };
         (Seeds { count, ..self }, rest)
     }
 
     /// Returns part `index` (from 1) of `parts` parts, whose sizes differ by at most one.
-    pub(crate) fn part(self, index: u64, parts: u64) -> Seeds {
+    pub(crate) fn shard(self, index: u64, parts: u64) -> Seeds {
         assert!((1..=parts).contains(&index), "part {index} of {parts}");
         let border = |index: u64| {
             // Compute with 128 bits, because the product may exceed 64 bits.
@@ -29,7 +28,7 @@ impl Seeds {
             u64::try_from(border).expect("a border lies within the seeds")
         };
         let (low, high) = (border(index - 1), border(index));
-        Seeds { start: self.at(low), count: high - low }
+        Seeds { start: self.nth(low), count: high - low }
     }
 }
 
@@ -40,9 +39,9 @@ mod tests {
     #[test]
     fn parts_cover_all_seeds_once() {
         let all = Seeds { start: u64::MAX, count: 10 };
-        let parts: Vec<Seeds> = (1..=3).map(|index| all.part(index, 3)).collect();
+        let parts: Vec<Seeds> = (1..=3).map(|index| all.shard(index, 3)).collect();
         assert_eq!(parts.iter().map(|part| part.count).collect::<Vec<_>>(), [3, 3, 4]);
         assert_eq!(parts[1].start, 2);
-        assert_eq!(parts[2].at(3), all.at(9));
+        assert_eq!(parts[2].nth(3), all.nth(9));
     }
 }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 /// numbers only once, and it stays precise even if the numbers are large and close
 /// together.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
-#[serde(from = "Stored", into = "Stored")]
+#[serde(from = "StoredMoments", into = "StoredMoments")]
 pub(crate) struct Moments {
     count: u64,
     mean: f64,
@@ -17,14 +17,14 @@ pub(crate) struct Moments {
 /// The serialized form of [`Moments`]. It has the standard deviation, which is more familiar than
 /// the sum of squares.
 #[derive(Serialize, Deserialize)]
-struct Stored {
+struct StoredMoments {
     count: u64,
     mean: f64,
     std: f64,
 }
 
-impl From<Stored> for Moments {
-    fn from(Stored { count, mean, std }: Stored) -> Self {
+impl From<StoredMoments> for Moments {
+    fn from(StoredMoments { count, mean, std }: StoredMoments) -> Self {
         match count {
             // Without samples, the mean and the deviation are meaningless.
             0 => Moments::default(),
@@ -33,9 +33,9 @@ impl From<Stored> for Moments {
     }
 }
 
-impl From<Moments> for Stored {
+impl From<Moments> for StoredMoments {
     fn from(moments: Moments) -> Self {
-        Stored { count: moments.count, mean: moments.mean, std: moments.deviation() }
+        StoredMoments { count: moments.count, mean: moments.mean, std: moments.deviation() }
     }
 }
 
@@ -84,7 +84,7 @@ impl Moments {
 /// interval is useful even if no run failed: after 0 failures in 1000 runs, the true rate
 /// can still be 0.4 %. The simple formula, mean ± 2 deviations, would give exactly 0
 /// here.
-pub(crate) fn wilson(failures: u64, runs: u64) -> (f64, f64) {
+pub(crate) fn wilson_interval(failures: u64, runs: u64) -> (f64, f64) {
     /// 97.5 % of the standard normal distribution is below this value.
     const Z: f64 = 1.959_963_984_540_054;
     assert!(failures <= runs, "{failures} failures in {runs} runs");
@@ -113,14 +113,18 @@ mod tests {
         moments
     }
 
-    fn near(one: f64, other: f64) -> bool {
+    fn is_close(one: f64, other: f64) -> bool {
         (one - other).abs() < 1e-9
     }
 
     #[test]
     fn the_deviation_is_that_of_the_population() {
         let all = moments(&[2.0, 4.0, 4.0, 4.0, 5.0, 5.0, 7.0, 9.0]);
-        assert!(near(all.mean(), 5.0) && near(all.deviation(), 2.0) && near(all.sum(), 40.0));
+        assert!(
+            is_close(all.mean(), 5.0)
+                && is_close(all.deviation(), 2.0)
+                && is_close(all.sum(), 40.0)
+        );
         assert_eq!(moments(&[]).deviation(), 0.0);
     }
 
@@ -130,7 +134,7 @@ mod tests {
         merged.merge(&moments(&[]));
         merged.merge(&moments(&[4.0, 5.0, 5.0, 7.0, 9.0]));
         assert_eq!(merged.count(), 8);
-        assert!(near(merged.mean(), 5.0) && near(merged.deviation(), 2.0));
+        assert!(is_close(merged.mean(), 5.0) && is_close(merged.deviation(), 2.0));
     }
 
     #[test]
@@ -142,11 +146,11 @@ mod tests {
 
     #[test]
     fn wilson_interval_matches_known_values() {
-        let (low, high) = wilson(0, 1000);
+        let (low, high) = wilson_interval(0, 1000);
         assert!(low == 0.0 && (high - 0.003_827).abs() < 1e-5, "{low} {high}");
-        let (low, high) = wilson(5, 10);
+        let (low, high) = wilson_interval(5, 10);
         assert!((low - 0.2366).abs() < 1e-4 && (high - 0.7634).abs() < 1e-4, "{low} {high}");
-        assert_eq!(wilson(3, 3).1, 1.0);
-        assert_eq!(wilson(0, 0), (0.0, 1.0));
+        assert_eq!(wilson_interval(3, 3).1, 1.0);
+        assert_eq!(wilson_interval(0, 0), (0.0, 1.0));
     }
 }

@@ -12,7 +12,7 @@ use crate::platform::STOP_SIGNALS;
 #[derive(Clone, Debug, Default)]
 pub(crate) struct StopFlag {
     interrupted: Arc<AtomicBool>,
-    ended: Arc<AtomicBool>,
+    batch_ended: Arc<AtomicBool>,
 }
 
 impl StopFlag {
@@ -28,7 +28,7 @@ impl StopFlag {
 
     /// Returns the flags of another batch, which the same signals interrupt.
     pub(crate) fn for_next_batch(&self) -> Self {
-        StopFlag { interrupted: Arc::clone(&self.interrupted), ended: Arc::default() }
+        StopFlag { interrupted: Arc::clone(&self.interrupted), batch_ended: Arc::default() }
     }
 
     /// Returns whether the user interrupted the batch.
@@ -38,11 +38,11 @@ impl StopFlag {
 
     /// Ends the batch, for example after a failure with `--until-fail`.
     pub(crate) fn end_batch(&self) {
-        self.ended.store(true, Ordering::SeqCst);
+        self.batch_ended.store(true, Ordering::SeqCst);
     }
 
     /// Returns whether the batch was interrupted or has ended, so that no new run may start.
-    pub(crate) fn requested(&self) -> bool {
-        self.interrupted() || self.ended.load(Ordering::SeqCst)
+    pub(crate) fn is_requested(&self) -> bool {
+        self.interrupted() || self.batch_ended.load(Ordering::SeqCst)
     }
 }

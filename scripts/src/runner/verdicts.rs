@@ -16,7 +16,7 @@ pub(super) struct FinishedProcess<'a> {
     pub(super) test: &'a Test,
     pub(super) seeds: Seeds,
     pub(super) cause: ExitCause,
-    pub(super) ended: ExitInfo,
+    pub(super) exit: ExitInfo,
     /// The end of the output.
     pub(super) output: &'a str,
 }
@@ -74,59 +74,59 @@ impl FinishedProcess<'_> {
         if self.runner.clock == Clock::Virtual {
             *run.seconds.get_or_insert(0.0) += line.cpu_s;
         }
-        let measured = run.measured.get_or_insert_with(Metrics::default);
-        measured.lab_seconds += line.virtual_s;
-        measured.rpcs = measured.rpcs.saturating_add(line.rpcs);
-        measured.faults = measured.faults.saturating_add(line.faults);
-        measured.unknown = measured.unknown.saturating_add(line.unknown);
-        measured.clock = line.clock;
-        measured.peers = line.peers;
-        measured.hash = line.hash;
-        measured.edits = line.edits;
-        measured.coverage = line.coverage;
+        let metrics = run.metrics.get_or_insert_with(Metrics::default);
+        metrics.clock_seconds += line.virtual_s;
+        metrics.rpcs = metrics.rpcs.saturating_add(line.rpcs);
+        metrics.faults = metrics.faults.saturating_add(line.faults);
+        metrics.undecided_checks = metrics.undecided_checks.saturating_add(line.unknown);
+        metrics.clock = line.clock;
+        metrics.peers = line.peers;
+        metrics.hash = line.hash;
+        metrics.injected_faults = line.edits;
+        metrics.coverage = line.coverage;
         failure
     }
 
     /// Returns a run without a result. In real time a process makes only one run, so the run
     /// takes the time of the process.
     fn empty_run(&self, offset: usize) -> Run {
-        let seconds = (self.runner.clock == Clock::Real).then_some(self.ended.wall.as_secs_f64());
-        Run { seed: self.seeds.at(offset as u64), seconds, measured: None, failure: None }
+        let seconds =
+            (self.runner.clock == Clock::Real).then_some(self.exit.wall_time.as_secs_f64());
+        Run { seed: self.seeds.nth(offset as u64), seconds, metrics: None, failure: None }
     }
 
     fn is_success(&self) -> bool {
-        self.cause == ExitCause::Ended && self.ended.status.success()
+        self.cause == ExitCause::Exited && self.exit.status.success()
     }
 
     /// Returns whether `cargo test` would count the test as passed. Always false in a sandbox,
     /// because untrusted code could print that result itself.
     fn has_passed(&self) -> bool {
-        let agrees = self.test.harness != Harness::Libtest || libtest::passed(self.output);
+        let agrees = self.test.harness != Harness::Libtest || libtest::has_passed(self.output);
         self.is_success() && agrees && self.runner.sandbox.is_none()
     }
 
-    /// Marks the first run as passed.
     fn mark_passed(&self, runs: &mut Vec<Run>) {
         if runs.is_empty() {
             runs.push(self.empty_run(0));
         }
-        let cpu = self.ended.user + self.ended.system;
+        let cpu = self.exit.user_time + self.exit.system_time;
         runs[0].seconds.get_or_insert(cpu.as_secs_f64());
         runs[0].failure = None;
     }
 
     /// Marks the run in which the process ended as failed: the last one, if all were reported.
     fn mark_failed(&self, runs: &mut Vec<Run>, has_all: bool) {
-        let status = self.ended.status;
+        let status = self.exit.status;
         let failure = match &self.cause {
             ExitCause::TimedOut(limit) => runner_failure(
                 FailureKind::TimedOut,
                 format!("timed out after {} s", limit.as_secs_f64()),
             ),
-            ExitCause::Exceeded(limit) => {
+            ExitCause::LimitExceeded(limit) => {
                 runner_failure(FailureKind::Exceeded, format!("the run {limit}"))
             }
-            _ => libtest::failure(self.output).unwrap_or_else(|| {
+            _ => libtest::parse_failure(self.output).unwrap_or_else(|| {
                 let message = match has_all {
                     true => format!("the process failed after its last run: {status}"),
                     false => {
@@ -160,7 +160,8 @@ fn classify_shortage(failure: &mut Failure) {
     use FailureKind::{Assertion, Crashed, Exceeded, Panic};
     let line = failure.message.lines().next().unwrap_or_default();
     let kind = &mut failure.finding.kind;
-    if matches!(kind, Assertion | Crashed | Exceeded | Panic) && sandbox::is_shortage(line) {
+    if matches!(kind, Assertion | Crashed | Exceeded | Panic) && sandbox::is_resource_shortage(line)
+    {
         *kind = FailureKind::Shortage;
     }
 }

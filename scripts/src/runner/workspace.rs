@@ -17,7 +17,7 @@ use super::environment::{Environments, Variables};
 use crate::cargo::{self, output, parse};
 
 /// The prefix of the plain solutions' package names.
-pub(crate) const PLAIN_PREFIX: &str = "plain-";
+pub(crate) const PLAIN_SOLUTION_PREFIX: &str = "plain-";
 
 /// A lab: a package with a test binary of the same name. The package may have more test
 /// binaries, for tests that need a special process. Any other package with tests is described
@@ -34,18 +34,16 @@ pub(crate) struct Lab {
     /// The root of its workspace.
     root: PathBuf,
     /// Its own folder and those of its path dependencies, except the framework's.
-    pub(crate) code: Vec<PathBuf>,
+    pub(crate) code_folders: Vec<PathBuf>,
     /// The names of the package's test binaries.
     binaries: Vec<String>,
     /// Whether the unit tests of its library and binaries count too. For a lab they do not.
     has_unit_tests: bool,
     /// The targets with `harness = false`: their tables in the manifest, and their names.
     custom_harnesses: Vec<(&'static str, String)>,
-    /// The folders with the sources of these tests.
-    pub(crate) sources: Vec<PathBuf>,
+    pub(crate) test_folders: Vec<PathBuf>,
 }
 
-/// A test in a binary.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Test {
     pub(crate) package: String,
@@ -56,12 +54,11 @@ pub(crate) struct Test {
     /// The folder in which the test runs.
     pub(crate) folder: Arc<Path>,
     pub(crate) harness: Harness,
-    /// Whether the test has `#[ignore]`.
     pub(crate) is_ignored: bool,
     /// The variables that Cargo sets, if we have asked for them.
-    pub(crate) variables: Variables,
+    pub(crate) env_vars: Variables,
     /// The hashes of the sources from which the binary was built.
-    pub(crate) code: Code,
+    pub(crate) source_hashes: Code,
 }
 
 /// What runs a test.
@@ -71,7 +68,7 @@ pub(crate) enum Harness {
     Libtest,
     /// The target's own `main`. The target counts as one test, judged by its exit status. The
     /// string is the target's table in the manifest, such as `test`.
-    Own(&'static str),
+    Custom(&'static str),
 }
 
 impl Test {
@@ -86,8 +83,8 @@ impl Test {
             folder: nowhere,
             harness: Harness::Libtest,
             is_ignored: false,
-            variables: Arc::new([]),
-            code: Code::default(),
+            env_vars: Arc::new([]),
+            source_hashes: Code::default(),
         }
     }
 
@@ -96,7 +93,7 @@ impl Test {
         match (self.harness, self.is_ignored) {
             (Harness::Libtest, false) => vec![&self.path, "--exact"],
             (Harness::Libtest, true) => vec![&self.path, "--exact", "--ignored"],
-            (Harness::Own(_), _) => Vec::new(),
+            (Harness::Custom(_), _) => Vec::new(),
         }
     }
 
@@ -106,7 +103,7 @@ impl Test {
     }
 
     /// Returns the last word of the name: the tag of a course test.
-    pub(crate) fn last_word(&self) -> &str {
+    pub(crate) fn name_suffix(&self) -> &str {
         record::name::last_word(&self.path)
     }
 }
@@ -174,7 +171,7 @@ impl Target {
     }
 
     /// Returns its table in a manifest. All kinds of libraries have the table `lib`.
-    fn section(&self) -> &'static str {
+    fn toml_table(&self) -> &'static str {
         let mut tables = ["test", "bin", "example", "bench"].into_iter();
         tables.find(|table| self.kind.iter().any(|kind| kind == table)).unwrap_or("lib")
     }
@@ -182,7 +179,7 @@ impl Target {
     /// Returns whether the manifest sets `harness = false`, which Cargo's metadata omits.
     fn has_custom_harness(&self, manifest: &Value) -> bool {
         let is_own = |target: &Value| target["harness"] == false;
-        match &manifest[self.section()] {
+        match &manifest[self.toml_table()] {
             Value::Array(all) => all.iter().any(|one| one["name"] == self.name && is_own(one)),
             library => is_own(library),
         }
@@ -214,10 +211,10 @@ impl Metadata {
     }
 
     /// Returns all packages that have tests, with their unit tests.
-    pub(crate) fn with_tests(&self) -> Vec<Lab> {
+    pub(crate) fn packages_with_tests(&self) -> Vec<Lab> {
         let whole = |package: &Package| {
             let mut lab = Lab { has_unit_tests: true, ..self.lab(package) };
-            lab.sources.push(lab.folder.join("src"));
+            lab.test_folders.push(lab.folder.join("src"));
             package.targets.iter().any(|target| target.test).then_some(lab)
         };
         self.packages.iter().filter_map(whole).collect()
@@ -226,7 +223,7 @@ impl Metadata {
     /// Returns a lab, or a plain solution such as `plain-raft`. The tests of a plain solution
     /// are a test binary of the package `plain-tests`.
     pub(crate) fn find_lab(&self, package: &str) -> Option<Lab> {
-        let Some(name) = package.strip_prefix(PLAIN_PREFIX) else {
+        let Some(name) = package.strip_prefix(PLAIN_SOLUTION_PREFIX) else {
             return self.labs().into_iter().find(|lab| lab.package == package);
         };
         let mut lab = self.lab(self.packages.iter().find(|it| it.name == "plain-tests")?);
@@ -251,10 +248,12 @@ impl Metadata {
         Lab {
             folder: folder.to_owned(),
             root: self.workspace_root.clone(),
-            code: self.with_dependencies(folder),
+            code_folders: self.dependency_folders(folder),
             has_unit_tests: false,
-            custom_harnesses: own.map(|target| (target.section(), target.name.clone())).collect(),
-            sources: vec![folder.join("tests")],
+            custom_harnesses: own
+                .map(|target| (target.toml_table(), target.name.clone()))
+                .collect(),
+            test_folders: vec![folder.join("tests")],
             package: package.name.clone(),
             test_package: package.name.clone(),
             id: package.id.clone(),
@@ -262,7 +261,7 @@ impl Metadata {
         }
     }
 
-    fn with_dependencies(&self, package: &Path) -> Vec<PathBuf> {
+    fn dependency_folders(&self, package: &Path) -> Vec<PathBuf> {
         let kit = ["kit", "labrpc"].map(|name| self.workspace_root.join(name));
         let mut folders = vec![package.to_owned()];
         let mut next = 0;
@@ -315,7 +314,7 @@ impl Workspace {
 
     /// Checks that the library and the programs of a package compile.
     pub(crate) fn check(&self, package: &str) -> Result<()> {
-        let mut command = self.build("check");
+        let mut command = self.build_command("check");
         command.args(["--quiet", "-p", package]);
         self.output(&mut command).map(|_| ())
     }
@@ -323,12 +322,12 @@ impl Workspace {
     /// Builds the test binaries of these labs and lists their tests. The compiler's
     /// messages go to the standard error.
     pub(crate) fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>> {
-        self.tests_with(labs, Environments::default)
+        self.tests_with_env(labs, Environments::default)
     }
 
     /// Like [`Self::tests`], but calls `query_cargo` after the build for the tests' variables.
     /// Some binaries cannot even start without them.
-    pub(super) fn tests_with(
+    pub(super) fn tests_with_env(
         &self,
         labs: &[Lab],
         query_cargo: impl Fn() -> Environments,
@@ -337,31 +336,33 @@ impl Workspace {
         let own = labs.first().filter(|_| self.target.is_none()).map(|lab| &lab.root);
         let hash_sources = || {
             let present = own.map(|root| Present::at(root));
-            Vec::from_iter(present.iter().flat_map(|it| labs.iter().map(|lab| it.code(&lab.code))))
+            Vec::from_iter(
+                present.iter().flat_map(|it| labs.iter().map(|lab| it.code(&lab.code_folders))),
+            )
         };
         let before = hash_sources();
         let mut binaries = self.build_binaries(labs)?;
-        let mut is_stale = own.is_some() && has_missed_change(labs, &binaries);
+        let mut is_stale = own.is_some() && is_build_stale(labs, &binaries);
         if is_stale {
             binaries = self.build_binaries(labs)?;
             // This check also records the new build's hashes, to detect the next restored backup.
-            is_stale = has_missed_change(labs, &binaries);
+            is_stale = is_build_stale(labs, &binaries);
         }
         // If a file changed during the build, we cannot know which version was compiled.
         let codes = if !is_stale && hash_sources() == before { before } else { Vec::new() };
         let environments = query_cargo();
         let mut tests = Vec::new();
         for (index, target, binary) in binaries {
-            let variables = environments.get(&binary).cloned().unwrap_or_default();
+            let env_vars = environments.get(&binary).cloned().unwrap_or_default();
             let code = codes.get(index).cloned().unwrap_or_default();
-            tests.extend(list_tests(&labs[index], &target, &binary, variables, code)?);
+            tests.extend(list_tests(&labs[index], &target, &binary, env_vars, code)?);
         }
         Ok(tests)
     }
 
     /// Builds the test binaries. Returns each one with the position of its lab, and its target.
     fn build_binaries(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
-        let mut command = self.build_tests(labs);
+        let mut command = self.build_tests_command(labs);
         command.arg("--message-format=json-render-diagnostics");
         // On a terminal, let Cargo show the progress of a long build.
         command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
@@ -386,16 +387,14 @@ impl Workspace {
         Ok(binaries)
     }
 
-    /// Returns the command that builds the test binaries of these labs.
-    pub(crate) fn build_tests(&self, labs: &[Lab]) -> Command {
-        let mut command = self.run_tests(labs);
+    pub(crate) fn build_tests_command(&self, labs: &[Lab]) -> Command {
+        let mut command = self.test_command(labs);
         command.arg("--no-run");
         command
     }
 
-    /// Returns the command that builds and runs the tests of these labs.
-    pub(crate) fn run_tests(&self, labs: &[Lab]) -> Command {
-        let mut command = self.build("test");
+    pub(crate) fn test_command(&self, labs: &[Lab]) -> Command {
+        let mut command = self.build_command("test");
         command.args(self.release.then_some("--release")).args(&self.features);
         command.args(labs.iter().any(|lab| lab.has_unit_tests).then_some("--tests"));
         for lab in labs {
@@ -406,11 +405,10 @@ impl Workspace {
         command
     }
 
-    /// Returns a Cargo command that builds.
-    fn build(&self, subcommand: &str) -> Command {
+    fn build_command(&self, subcommand: &str) -> Command {
         let mut command = self.cargo(subcommand);
         if let Some(target) = &self.target {
-            cargo::build_in(&mut command, target);
+            cargo::set_target_dir(&mut command, target);
         }
         command
     }
@@ -427,36 +425,35 @@ impl Workspace {
 }
 
 /// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
-fn has_missed_change(labs: &[Lab], binaries: &[(usize, Target, PathBuf)]) -> bool {
+fn is_build_stale(labs: &[Lab], binaries: &[(usize, Target, PathBuf)]) -> bool {
     let mut missed = Vec::new();
     for (index, _, binary) in binaries {
-        missed.extend(built::check(binary, &labs[*index].root, &labs[*index].code).missed);
+        missed.extend(built::check(binary, &labs[*index].root, &labs[*index].code_folders).missed);
     }
     !missed.is_empty()
 }
 
-/// Lists the tests of a binary.
 fn list_tests(
     lab: &Lab,
     target: &Target,
     binary: &Path,
-    variables: Variables,
+    env_vars: Variables,
     code: Code,
 ) -> Result<Vec<Test>> {
     let whole = Test {
         binary: binary.into(),
         folder: lab.folder.as_path().into(),
-        variables,
-        code,
+        env_vars,
+        source_hashes: code,
         ..Test::new(&lab.package, &target.name)
     };
-    if lab.custom_harnesses.contains(&(target.section(), target.name.clone())) {
-        return Ok(vec![Test { harness: Harness::Own(target.section()), ..whole }]);
+    if lab.custom_harnesses.contains(&(target.toml_table(), target.name.clone())) {
+        return Ok(vec![Test { harness: Harness::Custom(target.toml_table()), ..whole }]);
     }
     let paths = |filter: &[&str]| -> Result<Vec<String>> {
         let mut command = Command::new(binary);
         command.args(["--list", "--format", "terse"]).args(filter).current_dir(&lab.folder);
-        let lines = output(command.envs(whole.variables.iter().cloned()), false)?;
+        let lines = output(command.envs(whole.env_vars.iter().cloned()), false)?;
         Ok(lines.lines().filter_map(|line| line.strip_suffix(": test")).map(Into::into).collect())
     };
     let ignored = paths(&["--ignored"])?;
@@ -472,9 +469,9 @@ mod tests {
     fn a_name_and_its_last_word_are_found() {
         let test = Test::new("raft", "persistence::figure_8_2C");
         assert_eq!(test.name(), "figure_8_2C");
-        assert_eq!(test.last_word(), "2C");
+        assert_eq!(test.name_suffix(), "2C");
         let test = Test::new("raft", "alone");
-        assert_eq!(test.last_word(), "alone");
+        assert_eq!(test.name_suffix(), "alone");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use crate::support::{ChildOutput, Sandbox, entries};
+use crate::support::{ChildOutput, Sandbox, file_names};
 use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
@@ -108,8 +108,8 @@ fn ctrl_c_removes_the_copies() {
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let began = Instant::now();
     // When the folder for reports contains a file, the tests are running.
-    while !entries(&sandbox.scratch()).iter().any(|name| {
-        name.starts_with("dstest-") && !entries(&sandbox.scratch().join(name)).is_empty()
+    while !file_names(&sandbox.scratch()).iter().any(|name| {
+        name.starts_with("dstest-") && !file_names(&sandbox.scratch().join(name)).is_empty()
     }) {
         assert!(began.elapsed() < Duration::from_secs(120), "the tests do not run");
         std::thread::sleep(Duration::from_millis(20));

@@ -64,7 +64,7 @@ fn patches_are_rebased() {
 const SIMILAR_FUNCTIONS: &str = "fn a() {\n    lock();\n    save();\n    send();\n}\n\n\
                      fn b() {\n    lock();\n    save();\n    send();\n}\n";
 
-const PATCH: &str = "course/bugs/raft/two-leaders.patch";
+const PATCH_PATH: &str = "course/bugs/raft/two-leaders.patch";
 
 /// Returns a workspace whose bug is in `b`, and whose code has then become `later`.
 fn with_ambiguous_hunk(later: &str) -> Sandbox {
@@ -73,9 +73,9 @@ fn with_ambiguous_hunk(later: &str) -> Sandbox {
     sandbox.git("-c user.name=a -c user.email=a commit --all --quiet --message b");
     let (before, after) = SIMILAR_FUNCTIONS.rsplit_once("save").unwrap();
     sandbox.write("raft/src/lib.rs", &format!("{before}forget{after}"));
-    let patch = sandbox.read(PATCH);
+    let patch = sandbox.read(PATCH_PATH);
     let (header, _) = patch.split_once("\n\n").unwrap();
-    sandbox.write(PATCH, &format!("{header}\n\n{}", sandbox.git("diff -U1")));
+    sandbox.write(PATCH_PATH, &format!("{header}\n\n{}", sandbox.git("diff -U1")));
     sandbox.write("raft/src/lib.rs", later);
     sandbox
 }
@@ -89,7 +89,7 @@ fn an_ambiguous_hunk_is_rejected_and_gets_more_context() {
                  places; give it more context with bughunt --refresh\n";
     assert_eq!(sandbox.run(2, "--check").stderr, error);
     assert_eq!(sandbox.run(0, "--refresh").stdout, "0 unchanged, 1 rewritten, 0 in conflict\n");
-    let patch = sandbox.read(PATCH);
+    let patch = sandbox.read(PATCH_PATH);
     assert!(patch.contains("\n fn b() {\n     lock();\n-    save();\n"), "{patch}");
     sandbox.run(0, "--check");
 }
@@ -100,12 +100,12 @@ fn no_hunk_moves_to_similar_code() {
     let only_lookalike_is_left = with_ambiguous_hunk(&format!("{before}store{after}"));
     let context_has_changed = with_ambiguous_hunk(&SIMILAR_FUNCTIONS.replace("lock", "enter"));
     let old_file_is_unknown = with_ambiguous_hunk(SIMILAR_FUNCTIONS);
-    let patch = old_file_is_unknown.read(PATCH);
-    old_file_is_unknown.write(PATCH, &patch.replace("index ", "index 0000"));
+    let patch = old_file_is_unknown.read(PATCH_PATH);
+    old_file_is_unknown.write(PATCH_PATH, &patch.replace("index ", "index 0000"));
     for sandbox in [only_lookalike_is_left, context_has_changed, old_file_is_unknown] {
-        let patch = sandbox.read(PATCH);
+        let patch = sandbox.read(PATCH_PATH);
         let stdout = sandbox.run(1, "--refresh").stdout;
         assert!(stdout.starts_with("raft/two-leaders must be rebased by hand: "), "{stdout}");
-        assert_eq!(sandbox.read(PATCH), patch);
+        assert_eq!(sandbox.read(PATCH_PATH), patch);
     }
 }

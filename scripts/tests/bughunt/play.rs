@@ -1,6 +1,6 @@
 //! Tests `bughunt --play`, which hides a bug in a copy of the workspace, and `--reveal`.
 
-use crate::support::{Sandbox, entries};
+use crate::support::{Sandbox, file_names};
 use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
@@ -9,8 +9,8 @@ fn a_copy_hides_one_bug() {
     let copy = sandbox.root().with_file_name("labs-bug-2");
     let output = sandbox.run(0, "--play 2");
     assert!(output.stdout.contains("labs-bug-2 has bug 2, in the package raft.\n"), "{output:#?}");
-    assert_eq!(entries(&copy), [".answer", ".gitignore", "Cargo.toml", "course", "raft"]);
-    assert!(entries(&copy.join("course")).is_empty());
+    assert_eq!(file_names(&copy), [".answer", ".gitignore", "Cargo.toml", "course", "raft"]);
+    assert!(file_names(&copy.join("course")).is_empty());
     let code = std::fs::read_to_string(copy.join("raft/src/lib.rs")).unwrap();
     assert_ne!(code, sandbox.read("raft/src/lib.rs"));
     let age = |name| copy.join(name).metadata().unwrap().modified().unwrap();

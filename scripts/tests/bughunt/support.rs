@@ -7,7 +7,7 @@ use tempfile::TempDir;
 
 /// The lab. There are many lines between its functions, so that patches of two
 /// functions do not affect each other.
-const LIB: &str = "\
+const LAB_SOURCE: &str = "\
 pub fn majority(servers: usize) -> usize {
     servers / 2 + 1
 }
@@ -22,7 +22,7 @@ pub fn heartbeats() -> u64 {
 ";
 
 /// The lab's tests. They do not use the tester, so each process makes only one run.
-const TESTS: &str = "\
+const LAB_TESTS: &str = "\
 fn seed() -> u64 {
     let seed = std::env::var(\"LAB_SEED\").unwrap();
     u64::from_str_radix(seed.trim_start_matches(\"0x\"), 16).unwrap()
@@ -56,13 +56,13 @@ impl Sandbox {
         std::fs::create_dir(sandbox.scratch()).unwrap();
         sandbox.write("Cargo.toml", "[workspace]\nresolver = \"3\"\nmembers = [\"raft\"]\n");
         sandbox.write("raft/Cargo.toml", "[package]\nname = \"raft\"\nedition = \"2024\"\n");
-        sandbox.write("raft/src/lib.rs", LIB);
-        sandbox.write("raft/tests/raft.rs", TESTS);
+        sandbox.write("raft/src/lib.rs", LAB_SOURCE);
+        sandbox.write("raft/tests/raft.rs", LAB_TESTS);
         sandbox.write(".gitignore", "/target\n/ignored\n");
         sandbox.git("init --quiet");
         sandbox.git("add --all");
         for (name, kind, old, new) in bugs {
-            sandbox.write("raft/src/lib.rs", &LIB.replace(old, new));
+            sandbox.write("raft/src/lib.rs", &LAB_SOURCE.replace(old, new));
             let diff = sandbox.git("diff -U1");
             let header = format!(
                 "Title: the bug {name}\nBreaks: the promise of {name}\nSource: section 5\n\
@@ -70,7 +70,7 @@ impl Sandbox {
             );
             sandbox.write(&format!("course/bugs/raft/{name}.patch"), &format!("{header}\n{diff}"));
         }
-        sandbox.write("raft/src/lib.rs", LIB);
+        sandbox.write("raft/src/lib.rs", LAB_SOURCE);
         sandbox.git("add --all");
         sandbox.git("-c user.name=a -c user.email=a commit --quiet --message a");
         sandbox
@@ -124,12 +124,11 @@ impl Sandbox {
     #[track_caller]
     pub(crate) fn assert_clean(&self, status: &str) {
         assert_eq!(self.git("status --porcelain"), status);
-        assert_eq!(entries(&self.scratch()), [] as [&str; 0], "temporary files are left");
+        assert_eq!(file_names(&self.scratch()), [] as [&str; 0], "temporary files are left");
     }
 }
 
-/// Returns the names in a folder.
-pub(crate) fn entries(folder: &Path) -> Vec<String> {
+pub(crate) fn file_names(folder: &Path) -> Vec<String> {
     let name = |entry: std::io::Result<std::fs::DirEntry>| {
         entry.unwrap().file_name().into_string().unwrap()
     };

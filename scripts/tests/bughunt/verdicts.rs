@@ -9,7 +9,7 @@ const SOURCE_PATH: &str = "course/plain/tests/src/lib.rs";
 const SOLUTION: &str = "pub fn is_wrong() -> bool {\n    false\n}\n";
 
 /// Code in which only the split `bad` does harm.
-const SPLITS: &str = r#"macro_rules! split {
+const CODE_WITH_SWITCHES: &str = r#"macro_rules! split {
         ($all:ident, $label:ident $name:literal) => { $all |= std::fs::read_to_string("SPLIT").unwrap() == $name && $name == "bad" };
     }
     let mut all = false;
@@ -18,7 +18,7 @@ const SPLITS: &str = r#"macro_rules! split {
     split!(all, harmless "fine");
     all"#;
 
-const WITH_PROCESSES: &str = "std::env::var(\"LAB_SERVERS\").is_ok()";
+const FAILS_WITH_PROCESSES: &str = "std::env::var(\"LAB_SERVERS\").is_ok()";
 
 /// Creates a workspace with one bug and these patches: name, verdict, more lines, new code.
 fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Sandbox {
@@ -45,16 +45,16 @@ fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Sandbox {
 #[test]
 fn each_verdict_is_compared_with_the_tests() {
     let processes = "fails with processes";
-    let mislabelled = SPLITS.replace("breaks \"bad", "harmless \"bad");
+    let mislabelled = CODE_WITH_SWITCHES.replace("breaks \"bad", "harmless \"bad");
     let sandbox = sandbox(&[
-        ("good/splits", "as labelled", "Missed: rare\n", SPLITS),
-        ("good/static", processes, "Report: lost | two leaders\n", WITH_PROCESSES),
+        ("good/splits", "as labelled", "Missed: rare\n", CODE_WITH_SWITCHES),
+        ("good/static", processes, "Report: lost | two leaders\n", FAILS_WITH_PROCESSES),
         ("good/variation", "passes", "", "1 > 2"),
         ("wrong/always", processes, "Report: two leaders\n", "true"),
         ("wrong/harmless", "as labelled", "Missed: rare\n", &mislabelled),
-        ("wrong/missed", "as labelled", "", SPLITS),
+        ("wrong/missed", "as labelled", "", CODE_WITH_SWITCHES),
         ("wrong/never", processes, "Report: two leaders\n", "1 > 2"),
-        ("wrong/reason", processes, "Report: lost\n", WITH_PROCESSES),
+        ("wrong/reason", processes, "Report: lost\n", FAILS_WITH_PROCESSES),
         ("wrong/variation", "passes", "", "true"),
     ]);
     let stdout = sandbox.run(1, "good wrong --seeds 1 --first-seed 7").stdout;
@@ -146,7 +146,7 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
     }
 }
 
-const HANGS: &str = "loop { std::thread::park(); }";
+const HANGING_CODE: &str = "loop { std::thread::park(); }";
 
 /// Code that reports a violated invariant, unless `LAB_VIEWS` disables these checks.
 const INVARIANT_VIOLATION: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
@@ -156,7 +156,7 @@ const INVARIANT_VIOLATION: &str = r##"if std::env::var("LAB_VIEWS").is_err() {
     }"##;
 
 /// Returns a plain solution that runs `code` for rule 1, and is plainly wrong for rule 2.
-fn rule_bugs(code: &str) -> String {
+fn code_breaking_rules(code: &str) -> String {
     format!(
         r#"let breaks = |rule| std::fs::read_to_string("SPLIT").unwrap() == rule;
     if breaks("vote:1") {{ {code} }}
@@ -166,7 +166,7 @@ fn rule_bugs(code: &str) -> String {
 
 #[test]
 fn a_bug_with_a_named_test_must_fail_that_test() {
-    let code = format!("{} || breaks(FURTHER)", rule_bugs("return true;"));
+    let code = format!("{} || breaks(FURTHER)", code_breaking_rules("return true;"));
     let code = format!("const FURTHER: &str = \"further\";\n{code}");
     let header = "Caught: vote:1 in votes_idle_X\nCaught: further in votes_X raft:votes_idle_X\n";
     let sandbox = sandbox(&[("rules/vote", "as labelled", header, &code)]);
@@ -183,7 +183,7 @@ fn a_bug_with_a_named_test_must_fail_that_test() {
 
 #[test]
 fn a_false_alarm_with_a_later_seed_does_not_count_as_caught() {
-    let code = rule_bugs("") + r#" || std::env::var("LAB_SEED").unwrap().ends_with('2')"#;
+    let code = code_breaking_rules("") + r#" || std::env::var("LAB_SEED").unwrap().ends_with('2')"#;
     let sandbox = sandbox(&[("rules/vote", "as labelled", "", &code)]);
     let stdout = sandbox.run(1, "rules").stdout;
     let rows = "| vote:1 | breaks | false alarm: votes_X fails without the bug too, seed 2 |\n\
@@ -193,7 +193,7 @@ fn a_false_alarm_with_a_later_seed_does_not_count_as_caught() {
 
 #[test]
 fn a_timeout_does_not_count_as_catching_a_rule_bug() {
-    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rule_bugs(HANGS))]);
+    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &code_breaking_rules(HANGING_CODE))]);
     let stdout = sandbox.run(1, "rules --seeds 1 --timeout 2").stdout;
     let row = "| vote:1 | breaks | not caught: no verdict from votes_X, seed 1 |\n";
     assert!(stdout.contains(row), "{stdout}");
@@ -201,14 +201,15 @@ fn a_timeout_does_not_count_as_catching_a_rule_bug() {
 
 #[test]
 fn a_timeout_catches_no_bug() {
-    let sandbox = Sandbox::new(&[("hangs", "liveness", "servers / 2 + 1", HANGS)]);
+    let sandbox = Sandbox::new(&[("hangs", "liveness", "servers / 2 + 1", HANGING_CODE)]);
     let stderr = sandbox.run(1, "--seeds 2 --timeout 2").stderr;
     assert!(stderr.contains("course: not decided: no verdict from majority_2A;"), "{stderr}");
 }
 
 #[test]
 fn rules_caught_only_by_state_checks_are_listed() {
-    let sandbox = sandbox(&[("rules/vote", "as labelled", "", &rule_bugs(INVARIANT_VIOLATION))]);
+    let sandbox =
+        sandbox(&[("rules/vote", "as labelled", "", &code_breaking_rules(INVARIANT_VIOLATION))]);
     let stdout = sandbox.run(0, "rules --without-views").stdout;
     let lines = "| vote:1 | breaks | votes_X, seed 1; without views: not caught |\n\
                  | vote:2 | breaks | votes_X, seed 1 |\n\

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use tempfile::TempDir;
 
-use crate::{dslogs, error_of, run_on, stdout_of, text};
+use crate::{dslogs, error_of, run_with_input, stdout_of, utf8};
 
 /// A run in which a leader crashes and its entry is lost.
 const LOG: &str = "\
@@ -34,7 +34,7 @@ const TRACE: &str = r##"{"t":234500100,"thread":1,"server":0,"kind":"start","ind
 {"t":2360010"##;
 
 /// Creates a bundle like that of a failed test, and the link `latest`.
-fn bundle(trace: bool) -> TempDir {
+fn write_bundle(trace: bool) -> TempDir {
     let out = tempfile::tempdir().expect("the system can create a folder");
     let folder = out.path().join("lost_2B-0x2a");
     std::fs::create_dir(&folder).expect("the folder can be created");
@@ -75,17 +75,17 @@ fn bundle_output(args: &[&str]) -> String {
     rest.to_owned()
 }
 
-fn path(path: &Path) -> &str {
+fn path_str(path: &Path) -> &str {
     path.to_str().expect("the text is UTF-8")
 }
 
 #[test]
 fn a_bundle_is_shown_as_header_and_log() {
-    let out = bundle(false);
+    let out = write_bundle(false);
     let log = stdout_of(&["-j", "CMIT"], LOG);
     for folder in [out.path(), &out.path().join("latest"), &out.path().join("lost_2B-0x2a")] {
         let expected = format!("{HEADER}{log}{FAILURE}");
-        assert_eq!(bundle_output(&[path(folder), "-j", "CMIT"]), expected);
+        assert_eq!(bundle_output(&[path_str(folder), "-j", "CMIT"]), expected);
     }
 }
 
@@ -94,11 +94,11 @@ fn latest_is_found_in_the_newest_folder_here() {
     let here = tempfile::tempdir().expect("the system can create a folder");
     let mut command = dslogs(&["latest"]);
     let output = command.current_dir(&here).output().expect("the process ends");
-    assert!(text(output.stderr).starts_with("dslogs: latest: cannot be read: "));
+    assert!(utf8(output.stderr).starts_with("dslogs: latest: cannot be read: "));
     let out = here.path().join("20240131_235959");
-    std::fs::rename(bundle(false).keep(), &out).expect("the folder can be moved");
+    std::fs::rename(write_bundle(false).keep(), &out).expect("the folder can be moved");
     let output = command.output().expect("the process ends");
-    assert!(text(output.stdout).contains(HEADER));
+    assert!(utf8(output.stdout).contains(HEADER));
 }
 
 #[test]
@@ -135,7 +135,7 @@ From start to commit: 1.5 ms; to the last apply by S1: 1.7 ms.
 
 #[test]
 fn an_entry_is_followed_through_a_trace() {
-    let out = bundle(true);
+    let out = write_bundle(true);
     let expected = format!(
         "{HEADER}\
 seed 0x2a (virtual clock)
@@ -157,18 +157,18 @@ S1 had #7 and never applied it.
 From start to commit: 1.5 ms; to the last apply by S0: 1.5 ms.
 "
     );
-    assert_eq!(bundle_output(&[path(out.path()), "--command", "7"]), expected);
+    assert_eq!(bundle_output(&[path_str(out.path()), "--command", "7"]), expected);
 }
 
 /// A student's Raft records no steps, so the trace has only those that the tests record.
 #[test]
 fn the_log_completes_the_trace() {
-    let out = bundle(true);
+    let out = write_bundle(true);
     let trace = "{\"t\":914010000,\"thread\":1,\"server\":1,\"kind\":\"apply\",\"index\":7}\n";
     std::fs::write(out.path().join("latest/trace.jsonl"), trace).expect("the write succeeds");
     let log = LOG.to_owned() + "009139 INFO S2 drops #6..#7, why?\n009141 TIMR S2 waits for #7\n";
     std::fs::write(out.path().join("latest/log.txt"), log).expect("the write succeeds");
-    let page = bundle_output(&[path(out.path()), "--command", "7", "--from", "0.9138"]);
+    let page = bundle_output(&[path_str(out.path()), "--command", "7", "--from", "0.9138"]);
     let expected = "\
 entry #7 on 4 servers; time in s, gap in ms
 
@@ -184,15 +184,15 @@ entry #7 on 4 servers; time in s, gap in ms
 
 #[test]
 fn an_entry_in_several_groups_is_followed_in_one() {
-    let out = bundle(true);
+    let out = write_bundle(true);
     let names =
         "S0 name=a-0 alive=true\nS1 name=a-1 alive=true\nS2 name=b-0 alive=true\nS3 name=b-1";
     std::fs::write(out.path().join("latest/servers.txt"), names).expect("the write succeeds");
     let more = "{\"t\":1,\"thread\":1,\"server\":2,\"kind\":\"save\",\"first\":7,\"last\":7}\n";
     std::fs::write(out.path().join("latest/trace.jsonl"), more.to_owned() + TRACE)
         .expect("the write succeeds");
-    let args = [path(out.path()), "--command", "7"];
-    let error = text(crate::run_on(&args, "").stderr);
+    let args = [path_str(out.path()), "--command", "7"];
+    let error = utf8(crate::run_with_input(&args, "").stderr);
     let choices = "choose one with --group: a (S0 to S1), b (S2 to S3)\n";
     assert!(error.ends_with(&format!("several groups have an entry #7; {choices}")), "{error}");
     let page = bundle_output(&[&args[..], &["--group", "b"]].concat());
@@ -215,8 +215,8 @@ fn an_entry_without_events_is_an_error() {
         (LOG, "dslogs: the standard input: no events for entry #70, only for #5 to #8\n"),
         ("", "dslogs: the standard input: no events for any entry; run the test with VERBOSE=1\n"),
     ] {
-        let output = crate::run_on(&["--command", "70"], log);
-        assert_eq!((output.status.code(), text(output.stderr).as_str()), (Some(2), error));
+        let output = crate::run_with_input(&["--command", "70"], log);
+        assert_eq!((output.status.code(), utf8(output.stderr).as_str()), (Some(2), error));
     }
     assert!(error_of(&["--command", "7", "-f"]).contains("--follow"));
 }
@@ -233,13 +233,13 @@ fn the_error_names_the_file_of_a_bundle_that_cannot_be_read() {
         ("trace.jsonl", &["--command", "7"]),
         ("servers.txt", &["--command", "7"]),
     ] {
-        let out = bundle(true);
+        let out = write_bundle(true);
         let file = out.path().join("latest").join(name);
         // Nobody can read a folder as a file, not even root.
         let _ = std::fs::remove_file(&file);
         std::fs::create_dir(&file).expect("the folder can be created");
-        let output = run_on(&[&[path(out.path())], args].concat(), "");
-        let error = text(output.stderr);
+        let output = run_with_input(&[&[path_str(out.path())], args].concat(), "");
+        let error = utf8(output.stderr);
         assert_eq!(output.status.code(), Some(2), "{error}");
         assert!(error.contains(name) && error.contains("Is a directory"), "{args:?}: {error}");
         assert!(error.contains("cannot be read") && error.lines().count() == 1, "{error}");

@@ -3,8 +3,8 @@
 use std::fs;
 
 use crate::damage::Random;
-use crate::releases::{BUNDLES, folder};
-use crate::{LOG, run_on, separator};
+use crate::releases::{BUNDLES, bundle_dir};
+use crate::{LOG, run_with_input, separator};
 
 #[test]
 fn each_line_of_a_damaged_log_is_shown_once() {
@@ -13,7 +13,7 @@ fn each_line_of_a_damaged_log_is_shown_once() {
         let mut log: Vec<u8> = (0..100).flat_map(|_| random.damage(LOG.as_bytes(), 8)).collect();
         log.push(b'\n');
         let lines = |options: &[&str]| {
-            let output = run_on(options, &log);
+            let output = run_with_input(options, &log);
             assert!(output.status.success(), "seed {seed}, {options:?}: {:?}", output.stderr);
             let lines = output.stdout.split_inclusive(|&byte| byte == b'\n');
             lines.filter(|line| line.trim_ascii_end() != separator().as_bytes()).count()
@@ -32,14 +32,14 @@ fn a_damaged_bundle_is_shown_or_refused_in_one_line() {
     let mut shown = 0;
     for seed in 0..16 {
         let (mut random, copy) = (Random::new(seed), tempfile::tempdir().unwrap());
-        for file in fs::read_dir(folder(random.pick(&BUNDLES).0)).unwrap().map(Result::unwrap) {
+        for file in fs::read_dir(bundle_dir(random.pick(&BUNDLES).0)).unwrap().map(Result::unwrap) {
             let bytes = fs::read(file.path()).unwrap();
             let count = if file.file_name() == "bundle.json" { seed % 2 } else { 60 };
             fs::write(copy.path().join(file.file_name()), random.damage(&bytes, count)).unwrap();
         }
         let exports = ["perfetto", "shiviz", "otlp-json", "timeline"].map(|it| ["--export", it]);
         for [option, value] in exports.into_iter().chain([["-c", "3"], ["--command", "1"]]) {
-            let output = run_on(&[copy.path().to_str().unwrap(), option, value], "");
+            let output = run_with_input(&[copy.path().to_str().unwrap(), option, value], "");
             let error = String::from_utf8_lossy(&output.stderr);
             let ended = (output.status.code(), error.lines().count());
             assert!(matches!(ended, (Some(0), 0) | (Some(2), 1)), "seed {seed}, {value}: {error}");

@@ -2,7 +2,7 @@
 
 use std::io::{Seek, Write};
 
-use crate::{LOG, RunningChild, run_on, stdout_of, text};
+use crate::{LOG, RunningChild, run_with_input, stdout_of, utf8};
 
 const LINES: &str =
     "000120 TIMR S0 resets its timer\n000200 TEST start\n004305 CMIT S2 commits #1\n";
@@ -34,13 +34,13 @@ fn filters_apply_to_saved_logs() {
 #[test]
 fn a_log_without_debug_lines_gets_a_hint() {
     for filter in [["-j", "VOTE"], ["-i", "TIMR"], ["--to", "1"], ["-c", "3"]] {
-        let warning = text(run_on(&filter, "12:00 VOTE S1 votes\n").stderr);
+        let warning = utf8(run_with_input(&filter, "12:00 VOTE S1 votes\n").stderr);
         assert!(
             warning.starts_with("dslogs: warning: no line") && warning.contains("2>&1"),
             "{warning}"
         );
     }
-    let warning = text(run_on(&["-j", "SNAP"], LOG).stderr);
+    let warning = utf8(run_with_input(&["-j", "SNAP"], LOG).stderr);
     assert_eq!(warning, "dslogs: warning: the filter hides all debug lines\n");
 }
 
@@ -50,9 +50,9 @@ fn a_followed_utf16_file_may_be_truncated() {
     let mut writer = file.as_file();
     writer.write_all(&utf16("\u{feff}000001 VOTE S0 votes in the first run\r\n")).unwrap();
     let mut live = RunningChild::start(&[file.path().to_str().unwrap(), "--follow"]);
-    assert_eq!(live.line(), "  0.0001s VOTE S0 votes in the first run\n");
+    assert_eq!(live.read_line(), "  0.0001s VOTE S0 votes in the first run\n");
     writer.set_len(0).unwrap();
     writer.rewind().unwrap();
     writer.write_all(&utf16("\u{feff}000002 VOTE S1 votes\r\n")).unwrap();
-    assert_eq!(live.line(), "  0.0002s VOTE S1 votes\n");
+    assert_eq!(live.read_line(), "  0.0002s VOTE S1 votes\n");
 }

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 /// The rows that the table must have, each with the files that declare its event.
 type Rows = BTreeMap<String, Vec<PathBuf>>;
 
-/// Returns the root of the workspace.
 fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the crate is in the workspace")
 }
@@ -15,7 +14,7 @@ fn root() -> &'static Path {
 /// Collects the Rust files of the workspace that may declare events, as paths relative
 /// to the root. Skips labrt's tests, because the events that they declare are in no
 /// bundle.
-fn sources(folder: &Path, files: &mut Vec<PathBuf>) {
+fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
     let path = root().join(folder);
     for entry in fs::read_dir(&path).unwrap_or_else(|error| panic!("{path:?}: {error}")) {
         let entry = entry.expect("the entry is readable");
@@ -27,7 +26,7 @@ fn sources(folder: &Path, files: &mut Vec<PathBuf>) {
             && name != "target"
             && file != Path::new("kit/labrt/tests")
         {
-            sources(&file, files);
+            collect_sources(&file, files);
         } else if name.ends_with(".rs") {
             files.push(file);
         }
@@ -44,7 +43,7 @@ fn read_declarations(file: &Path, rows: &mut Rows) {
             let indent = &line[..line.len() - line.trim_start().len()];
             let end = format!("{indent}}}");
             let block: Vec<&str> = lines.by_ref().take_while(|line| *line != end).collect();
-            let rows_of_block = rows_of(&block)
+            let rows_of_block = parse_block(&block)
                 .unwrap_or_else(|text| panic!("{file:?}: cannot parse the declaration {text:?}"));
             for row in rows_of_block {
                 rows.entry(row).or_default().push(file.to_owned());
@@ -55,7 +54,7 @@ fn read_declarations(file: &Path, rows: &mut Rows) {
 
 /// Returns the rows for the declarations in one block. The error is the part of the code
 /// that cannot be parsed.
-fn rows_of(block: &[&str]) -> Result<Vec<String>, String> {
+fn parse_block(block: &[&str]) -> Result<Vec<String>, String> {
     let (mut rows, mut comment, mut code) = (Vec::new(), Vec::new(), String::new());
     for line in block.iter().map(|line| line.trim()).filter(|line| !line.is_empty()) {
         if let Some(text) = line.strip_prefix("///") {
@@ -64,7 +63,7 @@ fn rows_of(block: &[&str]) -> Result<Vec<String>, String> {
         }
         code.push_str(line);
         if let Some(declaration) = code.strip_suffix('}') {
-            let row = row(&comment.join(" "), declaration).ok_or_else(|| code.clone())?;
+            let row = table_row(&comment.join(" "), declaration).ok_or_else(|| code.clone())?;
             rows.push(row);
             comment.clear();
             code.clear();
@@ -76,7 +75,7 @@ fn rows_of(block: &[&str]) -> Result<Vec<String>, String> {
 /// Returns the table row for a declaration and its doc comment. An example of a
 /// declaration is `Commit = "commit" { index: u64, term: u64 `, without the closing
 /// brace.
-fn row(comment: &str, declaration: &str) -> Option<String> {
+fn table_row(comment: &str, declaration: &str) -> Option<String> {
     let (head, fields) = declaration.split_once('{')?;
     let (_, name) = head.split_once('=')?;
     let name = name.trim().strip_prefix('"')?.strip_suffix('"')?;
@@ -91,7 +90,7 @@ fn row(comment: &str, declaration: &str) -> Option<String> {
 #[test]
 fn the_document_lists_exactly_the_declared_events() {
     let (mut files, mut declared) = (Vec::new(), Rows::new());
-    sources(Path::new(""), &mut files);
+    collect_sources(Path::new(""), &mut files);
     files.iter().for_each(|file| read_declarations(file, &mut declared));
     for package in ["kit/labrt", "labrpc", "raft", "rsm", "kit/tester-core"] {
         let of_package = |file: &PathBuf| file.starts_with(package);
@@ -138,8 +137,8 @@ fn declarations_of_several_lines_are_parsed() {
         "| `save` | `first`, `last` | A server saves `first` to `last`. |",
         "| `end` | | The end. |",
     ];
-    assert_eq!(rows_of(&block).expect("the declarations are valid"), rows);
+    assert_eq!(parse_block(&block).expect("the declarations are valid"), rows);
     for wrong in ["/// Without an event.", r#"End = end {}"#, r#"End = "end" { first }"#, "End"] {
-        rows_of(&[wrong]).expect_err(wrong);
+        parse_block(&[wrong]).expect_err(wrong);
     }
 }

@@ -36,8 +36,7 @@ fn dslogs(args: &[&str]) -> Command {
     command
 }
 
-/// Runs the program on an input.
-fn run_on(args: &[&str], input: impl AsRef<[u8]>) -> Output {
+fn run_with_input(args: &[&str], input: impl AsRef<[u8]>) -> Output {
     let mut child = dslogs(args).spawn().expect("the process starts");
     let mut stdin = child.stdin.take().expect("the stream is a pipe");
     let input = input.as_ref().to_vec();
@@ -52,21 +51,21 @@ fn run_on(args: &[&str], input: impl AsRef<[u8]>) -> Output {
 
 /// Returns what the program prints for a valid input.
 fn stdout_of(args: &[&str], input: impl AsRef<[u8]>) -> String {
-    let output = run_on(args, input);
-    assert_eq!(text(output.stderr), "");
+    let output = run_with_input(args, input);
+    assert_eq!(utf8(output.stderr), "");
     assert_eq!(output.status.code(), Some(0));
-    text(output.stdout)
+    utf8(output.stdout)
 }
 
 /// Returns the error for wrong arguments.
 fn error_of(args: &[&str]) -> String {
-    let output = run_on(args, LOG);
+    let output = run_with_input(args, LOG);
     assert_eq!(output.status.code(), Some(2), "{args:?}");
-    assert_eq!(text(output.stdout), "", "{args:?}");
-    text(output.stderr)
+    assert_eq!(utf8(output.stdout), "", "{args:?}");
+    utf8(output.stderr)
 }
 
-fn text(bytes: Vec<u8>) -> String {
+fn utf8(bytes: Vec<u8>) -> String {
     String::from_utf8(bytes).expect("the text is UTF-8")
 }
 
@@ -164,9 +163,9 @@ fn times_are_given_in_seconds_or_digits() {
     assert_eq!(times(&["--from", "012350"]), ["1.2350", "1.2360"]);
     assert_eq!(times(&["--from", "0.3", "--to", "1.2345"]), ["0.3000", "1.2345"]);
     assert_eq!(times(&["--to", "0.1s"]), ["0.0000"; 3]);
-    let late = run_on(&["--from", "5"], LOG);
-    assert!(!text(late.stdout).contains("s PERS"));
-    assert_eq!(text(late.stderr), "dslogs: warning: the filter hides all debug lines\n");
+    let late = run_with_input(&["--from", "5"], LOG);
+    assert!(!utf8(late.stdout).contains("s PERS"));
+    assert_eq!(utf8(late.stderr), "dslogs: warning: the filter hides all debug lines\n");
 }
 
 #[test]
@@ -176,7 +175,7 @@ fn other_lines_are_printed_unchanged() {
         12345 VOTE S1 five digits\n100000 runs have failed\n\x1b[31mred\x1b[0m\n\
         \xff\xfe\x00 no text\nthread 'main' panicked at src/x.rs:1:1:\nno end";
     for args in [&[][..], &["-c", "3"], &["-j", "LEAD"], &["--from", "9", "--time", "-c", "9"]] {
-        let output = run_on(args, foreign);
+        let output = run_with_input(args, foreign);
         let expected = [separator().as_bytes(), b"\n", foreign].concat();
         assert_eq!(output.stdout, expected, "{args:?}");
     }
@@ -196,8 +195,8 @@ fn a_log_may_have_topics_of_its_own() {
     assert_eq!(stdout_of(&["-i", "elec"], log), "  0.0100s VOTE S0 asks\n");
     let long = "000100 HEARTBEAT S0 a\n000200 AE S0 b\n";
     assert_eq!(stdout_of(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
-    let mistyped = run_on(&["-j", "ELEC,VOET,SNAP"], log);
-    assert_eq!(text(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
+    let mistyped = run_with_input(&["-j", "ELEC,VOET,SNAP"], log);
+    assert_eq!(utf8(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
 }
 
 #[test]
@@ -241,7 +240,7 @@ fn disk_full_on_stdout_is_reported() {
         .expect("the write succeeds");
     let output = child.wait_with_output().expect("the process ends");
     assert_eq!(output.status.code(), Some(2));
-    assert!(text(output.stderr).starts_with("dslogs: the output cannot be written: "));
+    assert!(utf8(output.stderr).starts_with("dslogs: the output cannot be written: "));
 }
 
 /// A running program, whose output is read line by line. Dropping it kills the program.
@@ -257,7 +256,7 @@ impl RunningChild {
         RunningChild { child, lines }
     }
 
-    fn line(&mut self) -> String {
+    fn read_line(&mut self) -> String {
         let mut line = String::new();
         self.lines.read_line(&mut line).expect("the text is UTF-8");
         line
@@ -279,12 +278,12 @@ fn lines_of_a_pipe_are_shown_immediately() {
         stdin
             .write_all(format!("000001 VOTE S{peer} votes\n00").as_bytes())
             .expect("the write succeeds");
-        assert!(live.line().ends_with(&format!(" S{peer} votes\n")));
+        assert!(live.read_line().ends_with(&format!(" S{peer} votes\n")));
         stdin.write_all(b"0002 DROP S0 half a line\n").expect("the write succeeds");
-        assert_eq!(live.line(), "DROP S0 half a line\n");
+        assert_eq!(live.read_line(), "DROP S0 half a line\n");
     }
     drop(stdin);
-    assert_eq!(live.line(), "");
+    assert_eq!(live.read_line(), "");
 }
 
 #[test]
@@ -294,9 +293,9 @@ fn follow_shows_lines_that_are_added_to_a_file() {
     writer.write_all(b"000001 VOTE S0 votes\n000002 VO").expect("the write succeeds");
     let mut live =
         RunningChild::start(&[file.path().to_str().expect("the text is UTF-8"), "--follow"]);
-    assert_eq!(live.line(), "  0.0001s VOTE S0 votes\n");
+    assert_eq!(live.read_line(), "  0.0001s VOTE S0 votes\n");
     writer.write_all(b"TE S1 votes\n").expect("the write succeeds");
-    assert_eq!(live.line(), "  0.0002s VOTE S1 votes\n");
+    assert_eq!(live.read_line(), "  0.0002s VOTE S1 votes\n");
     assert!(
         live.child.try_wait().expect("the process can be polled").is_none(),
         "dslogs waits for more lines"
@@ -313,6 +312,6 @@ fn a_closed_output_pipe_is_not_an_error() {
     while stdin.write_all(LOG.as_bytes()).is_ok() {}
     drop(stdin);
     let output = child.wait_with_output().expect("the process ends");
-    assert_eq!(text(output.stderr), "");
+    assert_eq!(utf8(output.stderr), "");
     assert_eq!(output.status.code(), Some(0));
 }

@@ -29,12 +29,12 @@ pub(crate) const BUNDLES: [(&str, usize); 16] = [
     ("1fee1aa3/static", 8),
 ];
 
-pub(crate) fn folder(bundle: &str) -> PathBuf {
+pub(crate) fn bundle_dir(bundle: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/releases").join(bundle)
 }
 
 fn read(bundle: &str, file: &str) -> String {
-    std::fs::read_to_string(folder(bundle).join(file)).expect("the bundle has the file")
+    std::fs::read_to_string(bundle_dir(bundle).join(file)).expect("the bundle has the file")
 }
 
 fn parse(text: &str) -> Value {
@@ -42,14 +42,14 @@ fn parse(text: &str) -> Value {
 }
 
 /// Returns what dslogs prints for a bundle.
-fn open(bundle: &str, options: &[&str]) -> String {
-    stdout_of(&[&[folder(bundle).to_str().expect("the path is UTF-8")], options].concat(), "")
+fn dslogs_output(bundle: &str, options: &[&str]) -> String {
+    stdout_of(&[&[bundle_dir(bundle).to_str().expect("the path is UTF-8")], options].concat(), "")
 }
 
 #[test]
 fn the_failure_and_the_whole_log_are_shown() {
     for (bundle, _) in BUNDLES {
-        let (shown, facts) = (open(bundle, &[]), parse(&read(bundle, "bundle.json")));
+        let (shown, facts) = (dslogs_output(bundle, &[]), parse(&read(bundle, "bundle.json")));
         let facts = ["test", "seed", "message", "place", "replay"].map(|name| facts[name].as_str());
         let log = read(bundle, "log.txt");
         // A debug line begins with the time, which dslogs prints in another form.
@@ -63,7 +63,7 @@ fn the_failure_and_the_whole_log_are_shown() {
 #[test]
 fn the_timeline_has_all_files() {
     for (bundle, events) in BUNDLES {
-        let page = open(bundle, &["--export", "timeline"]);
+        let page = dslogs_output(bundle, &["--export", "timeline"]);
         let (_, rest) = page.split_once("id=\"data\">").expect("the page has its data");
         let data = parse(rest.split("</script>").next().unwrap_or_default());
         assert_eq!(data["missing"], json!([]), "{bundle}");
@@ -74,10 +74,10 @@ fn the_timeline_has_all_files() {
         let parts = calls.flat_map(|call| [&call["request"], &call["reply"], &call["end"]]);
         let in_calls = parts.filter(|part| !part.is_null() && *part != "").count();
         assert_eq!(data["events"].as_array().unwrap().len() + in_calls, events, "{bundle}");
-        if folder(bundle).join("operations.json").exists() {
+        if bundle_dir(bundle).join("operations.json").exists() {
             assert_eq!(data["operations"], parse(&read(bundle, "operations.json")));
         }
-        if folder(bundle).join("story.json").exists() {
+        if bundle_dir(bundle).join("story.json").exists() {
             assert_eq!(data["story"], parse(&read(bundle, "story.json")));
         }
     }
@@ -119,7 +119,7 @@ fn an_entry_is_followed_through_the_trace() {
         ("5b7197e4/raft", ["0.400152", "0.401114", "0.415644"]),
         ("edfd5597/raft", ["0.400152", "0.401114", "0.415644"]),
     ] {
-        let chart = open(bundle, &["--command", "1"]);
+        let chart = dslogs_output(bundle, &["--command", "1"]);
         for (time, step) in times.into_iter().zip(["starts", "commits", "applies"]) {
             assert!(chart.contains(time) && chart.contains(step), "{bundle}: {time}:\n{chart}");
         }
@@ -146,7 +146,7 @@ fn the_traces_are_exported() {
         ("1fee1aa3/static", "the coordinator called"),
     ] {
         for format in ["shiviz", "otlp-json"] {
-            let export = open(bundle, &["--export", format]);
+            let export = dslogs_output(bundle, &["--export", format]);
             assert!(export.contains(event), "{bundle} as {format}:\n{export}");
         }
     }
@@ -156,12 +156,13 @@ fn the_traces_are_exported() {
 fn each_export_for_otlp_has_its_own_id_and_the_date_of_its_bundle() {
     let mut ids = BTreeSet::new();
     for (bundle, _) in BUNDLES {
-        let export = parse(&open(bundle, &["--export", "otlp-json"]));
+        let export = parse(&dslogs_output(bundle, &["--export", "otlp-json"]));
         let spans = export["resourceSpans"][0]["scopeSpans"][0]["spans"].as_array().unwrap();
         let id = spans[0]["traceId"].as_str().unwrap();
         assert!(id.len() == 32 && ids.insert(id.to_owned()), "{bundle}: {id}");
         assert_eq!(spans[0]["status"].is_null(), bundle.ends_with("job"), "only the job passed");
-        let written = folder(bundle).join("bundle.json").metadata().unwrap().modified().unwrap();
+        let written =
+            bundle_dir(bundle).join("bundle.json").metadata().unwrap().modified().unwrap();
         for span in spans {
             let nanos = span["startTimeUnixNano"].as_str().unwrap().parse().unwrap();
             let age = written.duration_since(UNIX_EPOCH + Duration::from_nanos(nanos)).unwrap();

@@ -6,10 +6,10 @@ use std::fs::File;
 use std::io::{ErrorKind, Read, Write};
 use std::os::fd::{FromRawFd, OwnedFd};
 
-use crate::{dslogs, stdout_of, text};
+use crate::{dslogs, stdout_of, utf8};
 
 /// Opens a pseudo-terminal of this width. Returns the user's side and the program's side.
-fn terminal(columns: u16) -> (File, OwnedFd) {
+fn open_terminal(columns: u16) -> (File, OwnedFd) {
     let (mut user, mut program) = (-1, -1);
     let (name, modes) = (std::ptr::null_mut(), std::ptr::null_mut());
     let mut size = libc::winsize { ws_row: 24, ws_col: columns, ws_xpixel: 0, ws_ypixel: 0 };
@@ -22,7 +22,7 @@ fn terminal(columns: u16) -> (File, OwnedFd) {
 
 /// Returns what the program prints for an input on a terminal of 40 columns.
 fn terminal_output(args: &[&str], no_color: Option<&str>, input: &[u8]) -> String {
-    let (mut user, program) = terminal(40);
+    let (mut user, program) = open_terminal(40);
     let mut command = dslogs(args);
     if let Some(value) = no_color {
         command.env("NO_COLOR", value);
@@ -41,7 +41,7 @@ fn terminal_output(args: &[&str], no_color: Option<&str>, input: &[u8]) -> Strin
         Err(error) => panic!("{error}"),
     }
     assert!(child.wait().expect("the process ends").success());
-    text(page).replace("\r\n", "\n")
+    utf8(page).replace("\r\n", "\n")
 }
 
 #[test]

@@ -58,7 +58,7 @@ fn twin() {
 "#;
 
 /// A proc macro that prints. Its test binary cannot start without Cargo's library path.
-const MACRO: &str = r#"
+const PROC_MACRO_SOURCE: &str = r#"
 #[proc_macro_derive(Note)]
 pub fn note(_: proc_macro::TokenStream) -> proc_macro::TokenStream {
     println!("deriving Note");
@@ -78,12 +78,12 @@ const FILES: [(&str, &str); 9] = [
     ("tests/alone.rs", r#"fn main() { assert_ne!(std::env::var("LAB_SEED").unwrap(), "0x65") }"#),
     ("tests/gated.rs", "#[test]\nfn simulated() {}\n"),
     ("note/Cargo.toml", "[package]\nname = 'note'\nedition = '2024'\n[lib]\nproc-macro = true\n"),
-    ("note/src/lib.rs", MACRO),
+    ("note/src/lib.rs", PROC_MACRO_SOURCE),
 ];
 
 fn project() -> &'static Path {
-    static WRITTEN: OnceLock<PathBuf> = OnceLock::new();
-    WRITTEN.get_or_init(|| {
+    static PROJECT_FOLDER: OnceLock<PathBuf> = OnceLock::new();
+    PROJECT_FOLDER.get_or_init(|| {
         let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("project");
         write_if_changed(&folder, &FILES);
         folder

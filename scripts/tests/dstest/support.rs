@@ -17,9 +17,9 @@ edition = \"2024\"
 [workspace]
 ";
 
-const TESTS: &str = include_str!("lab/raft.rs");
+const FAKE_LAB_TESTS: &str = include_str!("lab/raft.rs");
 
-const MORE_TESTS: &str = "\
+const SECOND_BINARY_TESTS: &str = "\
 #[test]
 fn apart_2025() {}
 ";
@@ -29,19 +29,19 @@ const TARGET_TMPDIR: &str = env!("CARGO_TARGET_TMPDIR");
 
 /// Writes the package, once per process. Returns its `Cargo.toml`.
 pub(crate) fn fake_lab() -> PathBuf {
-    static WRITTEN: OnceLock<PathBuf> = OnceLock::new();
+    static MANIFEST_PATH: OnceLock<PathBuf> = OnceLock::new();
     let write = || {
         let folder = Path::new(TARGET_TMPDIR).join("bad-lab");
         let files = [
             ("Cargo.toml", MANIFEST),
             ("src/lib.rs", "fn never_used() {}\n\n#[test]\nfn small_2A() {}\n"),
-            ("tests/raft.rs", TESTS),
-            ("tests/apart.rs", MORE_TESTS),
+            ("tests/raft.rs", FAKE_LAB_TESTS),
+            ("tests/apart.rs", SECOND_BINARY_TESTS),
         ];
         write_if_changed(&folder, &files);
         folder.join("Cargo.toml")
     };
-    WRITTEN.get_or_init(write).clone()
+    MANIFEST_PATH.get_or_init(write).clone()
 }
 
 /// Writes only files that have changed, so that Cargo does not build a package again each time.

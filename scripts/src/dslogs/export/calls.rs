@@ -22,7 +22,7 @@ const SKIPPED_KINDS: [&str; 10] = [
 
 /// The part of a trace that is exported.
 #[derive(Debug, Default)]
-pub(crate) struct Excerpt {
+pub(crate) struct SubTrace {
     /// In chronological order.
     pub(crate) steps: Vec<Step>,
     /// The calls by their numbers.
@@ -32,7 +32,7 @@ pub(crate) struct Excerpt {
 /// An event in a server, a client or the test.
 #[derive(Debug)]
 pub(crate) struct Step {
-    pub(crate) t: u64,
+    pub(crate) nanos: u64,
     /// Where it happens: `S1` for a server, otherwise the name of a thread.
     pub(crate) host: String,
     pub(crate) kind: StepKind,
@@ -56,7 +56,6 @@ pub(crate) enum StepKind {
 /// A call, with the names of its hosts.
 #[derive(Debug)]
 pub(crate) struct Call {
-    /// The call as the trace records it.
     pub(crate) recorded: trace::Call,
     /// The host of the caller.
     pub(crate) from: String,
@@ -74,7 +73,7 @@ impl Call {
     }
 
     /// Returns the send time and the end time, or the last known time of an unfinished call.
-    pub(crate) fn times(&self) -> [u64; 2] {
+    pub(crate) fn time_span(&self) -> [u64; 2] {
         let handler_times = self.handler_times.map(|[_, last]| last);
         [self.recorded.sent, self.recorded.ended.or(handler_times).unwrap_or(self.recorded.sent)]
     }
@@ -85,10 +84,10 @@ impl Call {
     }
 }
 
-impl Excerpt {
+impl SubTrace {
     /// Reads the events that `wanted` accepts.
-    pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<Excerpt> {
-        let mut run = Excerpt::default();
+    pub(crate) fn read(trace: impl BufRead, wanted: impl Fn(u64) -> bool) -> io::Result<SubTrace> {
+        let mut run = SubTrace::default();
         let mut calls = Calls::default();
         // Maps each handler thread to its call.
         let mut handlers = BTreeMap::new();
@@ -111,7 +110,7 @@ impl Excerpt {
                 None if Calls::knows(&event.kind) => None,
                 None => Some(StepKind::Other(describe(&event))),
             };
-            run.steps.extend(kind.map(|kind| Step { t: event.t, host: host(&event), kind }));
+            run.steps.extend(kind.map(|kind| Step { nanos: event.t, host: host(&event), kind }));
         }
         Ok(run)
     }

@@ -12,7 +12,7 @@ use std::io::{self, Write};
 use record::trace::End;
 use serde_json::{Value, json};
 
-use super::calls::{Call, Excerpt, StepKind};
+use super::calls::{Call, StepKind, SubTrace};
 use crate::dslogs::bundle::Bundle;
 
 /// The id of the root span. The spans of call `n` have the ids `2n + 2` and `2n + 3`, because
@@ -26,7 +26,7 @@ const KIND_CLIENT: u32 = 3;
 const STATUS_ERROR: u32 = 2;
 
 /// Writes a run as one OTLP export request.
-pub(super) fn write(bundle: &Bundle, run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(bundle: &Bundle, run: &SubTrace, out: &mut impl Write) -> io::Result<()> {
     let trace = Trace::new(bundle, run);
     let mut spans = vec![trace.root_span(bundle, run)];
     for (&number, call) in &run.calls {
@@ -52,8 +52,9 @@ struct Trace {
 }
 
 impl Trace {
-    fn new(bundle: &Bundle, run: &Excerpt) -> Trace {
-        let times = [run.steps.first(), run.steps.last()].map(|step| step.map_or(0, |step| step.t));
+    fn new(bundle: &Bundle, run: &SubTrace) -> Trace {
+        let times =
+            [run.steps.first(), run.steps.last()].map(|step| step.map_or(0, |step| step.nanos));
         let start_nanos = bundle.start_nanos(times[1]);
         let half = |salt: u8| {
             let mut hasher = DefaultHasher::new();
@@ -63,10 +64,10 @@ impl Trace {
         Trace { id: format!("{:016x}{:016x}", half(0), half(1)), start_nanos, times }
     }
 
-    fn root_span(&self, bundle: &Bundle, run: &Excerpt) -> Value {
+    fn root_span(&self, bundle: &Bundle, run: &SubTrace) -> Value {
         let events = run.steps.iter().filter_map(|step| match &step.kind {
             StepKind::Other(text) => Some(json!({
-                "timeUnixNano": self.time(step.t),
+                "timeUnixNano": self.format_time(step.nanos),
                 "name": text,
                 "attributes": [attribute("host", &step.host)],
             })),
@@ -75,13 +76,14 @@ impl Trace {
         let mut root = self.span(ROOT_SPAN_ID, None, KIND_INTERNAL, &bundle.title(), self.times);
         root["events"] = events.collect();
         if !bundle.has_passed() {
-            root["status"] = json!({ "code": STATUS_ERROR, "message": bundle.message() });
+            root["status"] = json!({ "code": STATUS_ERROR, "message": bundle.failure_message() });
         }
         root
     }
 
     fn client_span(&self, id: u64, call: &Call) -> Value {
-        let mut span = self.span(id, Some(ROOT_SPAN_ID), KIND_CLIENT, call.name(), call.times());
+        let mut span =
+            self.span(id, Some(ROOT_SPAN_ID), KIND_CLIENT, call.name(), call.time_span());
         span["attributes"] = json!([
             attribute("host", &call.from),
             attribute("peer", call.to.as_deref().unwrap_or("none")),
@@ -111,13 +113,13 @@ impl Trace {
             "parentSpanId": parent.map_or(String::new(), id_text),
             "name": name,
             "kind": kind,
-            "startTimeUnixNano": self.time(times[0]),
-            "endTimeUnixNano": self.time(times[1]),
+            "startTimeUnixNano": self.format_time(times[0]),
+            "endTimeUnixNano": self.format_time(times[1]),
         })
     }
 
     /// OTLP encodes times as strings, because JSON readers may round large numbers.
-    fn time(&self, t: u64) -> String {
+    fn format_time(&self, t: u64) -> String {
         self.start_nanos.saturating_add(t).to_string()
     }
 }

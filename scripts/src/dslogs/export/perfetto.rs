@@ -8,7 +8,7 @@ mod messages;
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-use super::calls::{Excerpt, StepKind};
+use super::calls::{StepKind, SubTrace};
 use messages::{DebugAnnotation, TracePacket, TrackDescriptor, TrackEvent};
 
 /// The values of `TrackEvent.type`.
@@ -17,20 +17,20 @@ const SLICE_END: i32 = 2;
 const INSTANT: i32 = 3;
 
 /// Writes the calls and the other events of a run.
-pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
-    out.write_all(&messages::trace(&packets(run)))
+pub(super) fn write(run: &SubTrace, out: &mut impl Write) -> io::Result<()> {
+    out.write_all(&messages::encode_trace(&packets(run)))
 }
 
-fn packets(run: &Excerpt) -> Vec<TracePacket> {
+fn packets(run: &SubTrace) -> Vec<TracePacket> {
     let mut tracks = Tracks::default();
     for step in &run.steps {
         if let StepKind::Other(text) = &step.kind {
             let track = tracks.host_track(&step.host);
-            tracks.add(step.t, INSTANT, track, event(text));
+            tracks.add_event(step.nanos, INSTANT, track, named_event(text));
         }
     }
     for (&number, call) in &run.calls {
-        let handler = TrackEvent { flow_ids: vec![number], ..event(call.name()) };
+        let handler = TrackEvent { flow_ids: vec![number], ..named_event(call.name()) };
         let about = [
             ("request", &*call.recorded.request),
             ("reply", &call.recorded.reply),
@@ -38,7 +38,7 @@ fn packets(run: &Excerpt) -> Vec<TracePacket> {
         ];
         let caller =
             TrackEvent { debug_annotations: about.map(annotation).into(), ..handler.clone() };
-        tracks.add_slice(&call.from, "calls", call.times(), caller);
+        tracks.add_slice(&call.from, "calls", call.time_span(), caller);
         if let (Some(times), Some(server)) = (call.handler_times, &call.to) {
             tracks.add_slice(server, "handlers", times, handler);
         }
@@ -47,7 +47,7 @@ fn packets(run: &Excerpt) -> Vec<TracePacket> {
     tracks.packets
 }
 
-fn event(name: &str) -> TrackEvent {
+fn named_event(name: &str) -> TrackEvent {
     TrackEvent { name: Some(name.to_owned()), ..TrackEvent::default() }
 }
 
@@ -59,50 +59,50 @@ fn annotation((name, text): (&str, &str)) -> DebugAnnotation {
 #[derive(Default)]
 struct Tracks {
     packets: Vec<TracePacket>,
-    count: u64,
-    hosts: BTreeMap<String, u64>,
+    last_id: u64,
+    host_tracks: BTreeMap<String, u64>,
     /// For each host and kind of slice: the track ids, each with the end time of its last slice.
-    slices: BTreeMap<(String, &'static str), Vec<(u64, u64)>>,
+    slice_tracks: BTreeMap<(String, &'static str), Vec<(u64, u64)>>,
 }
 
 impl Tracks {
     fn new_track(&mut self, name: &str, parent: Option<u64>) -> u64 {
-        self.count += 1;
-        let (uuid, name) = (Some(self.count), Some(name.to_owned()));
+        self.last_id += 1;
+        let (uuid, name) = (Some(self.last_id), Some(name.to_owned()));
         let track_descriptor = Some(TrackDescriptor { uuid, name, parent_uuid: parent });
         self.packets.push(TracePacket { track_descriptor, ..packet() });
-        self.count
+        self.last_id
     }
 
     fn host_track(&mut self, host: &str) -> u64 {
-        if let Some(&track) = self.hosts.get(host) {
+        if let Some(&track) = self.host_tracks.get(host) {
             return track;
         }
         let track = self.new_track(host, None);
-        self.hosts.insert(host.to_owned(), track);
+        self.host_tracks.insert(host.to_owned(), track);
         track
     }
 
     /// Returns a track of the host that has no slice between these times.
     fn reserve_track(&mut self, host: &str, kind: &'static str, [start, end]: [u64; 2]) -> u64 {
-        let tracks = self.slices.entry((host.to_owned(), kind)).or_default();
+        let tracks = self.slice_tracks.entry((host.to_owned(), kind)).or_default();
         if let Some((track, last)) = tracks.iter_mut().find(|(_, last)| *last < start) {
             *last = end;
             return *track;
         }
         let parent = self.host_track(host);
         let track = self.new_track(kind, Some(parent));
-        self.slices.entry((host.to_owned(), kind)).or_default().push((track, end));
+        self.slice_tracks.entry((host.to_owned(), kind)).or_default().push((track, end));
         track
     }
 
     fn add_slice(&mut self, host: &str, kind: &'static str, times: [u64; 2], event: TrackEvent) {
         let track = self.reserve_track(host, kind, times);
-        self.add(times[0], SLICE_BEGIN, track, event);
-        self.add(times[1], SLICE_END, track, TrackEvent::default());
+        self.add_event(times[0], SLICE_BEGIN, track, event);
+        self.add_event(times[1], SLICE_END, track, TrackEvent::default());
     }
 
-    fn add(&mut self, t: u64, kind: i32, track: u64, event: TrackEvent) {
+    fn add_event(&mut self, t: u64, kind: i32, track: u64, event: TrackEvent) {
         let event = TrackEvent { r#type: Some(kind), track_uuid: Some(track), ..event };
         self.packets.push(TracePacket { timestamp: Some(t), track_event: Some(event), ..packet() });
     }
@@ -116,11 +116,12 @@ fn packet() -> TracePacket {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dslogs::export::tests::TRACE;
+    use crate::dslogs::export::tests::SAMPLE_TRACE;
 
     #[test]
     fn slices_of_a_track_do_not_overlap() {
-        let run = Excerpt::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
+        let run =
+            SubTrace::read(SAMPLE_TRACE.as_bytes(), |_| true).expect("the trace is in memory");
         let packets = packets(&run);
         let mut open = BTreeMap::new();
         for event in packets.iter().filter_map(|packet| packet.track_event.as_ref()) {

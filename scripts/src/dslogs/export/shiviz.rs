@@ -6,13 +6,12 @@ use std::io::{self, Write};
 
 use serde_json::json;
 
-use super::calls::{Excerpt, StepKind};
+use super::calls::{StepKind, SubTrace};
 
 /// For each host, the number of its events that the owner of the clock knows.
 type VectorClock = BTreeMap<String, u64>;
 
-/// Writes the steps of a run.
-pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(run: &SubTrace, out: &mut impl Write) -> io::Result<()> {
     let mut clocks: BTreeMap<&str, VectorClock> = BTreeMap::new();
     // The clocks that messages carry: requests and replies by the number of their call.
     let (mut requests, mut replies) = (BTreeMap::new(), BTreeMap::new());
@@ -54,7 +53,7 @@ pub(super) fn write(run: &Excerpt, out: &mut impl Write) -> io::Result<()> {
             }
             _ => {}
         }
-        let seconds = step.t as f64 / 1e9;
+        let seconds = step.nanos as f64 / 1e9;
         // JavaScript's regular expressions treat all these characters as line ends.
         let text = text.replace(['\n', '\r', '\u{2028}', '\u{2029}'], " ");
         writeln!(out, "{seconds:.6} {}\n{} {}", text.trim_end(), step.host, json!(clock))?;
@@ -73,11 +72,12 @@ fn merge(clock: &mut VectorClock, message: Option<VectorClock>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::dslogs::export::tests::TRACE;
+    use crate::dslogs::export::tests::SAMPLE_TRACE;
 
     #[test]
     fn clocks_follow_the_messages() {
-        let run = Excerpt::read(TRACE.as_bytes(), |_| true).expect("the trace is in memory");
+        let run =
+            SubTrace::read(SAMPLE_TRACE.as_bytes(), |_| true).expect("the trace is in memory");
         let mut text = Vec::new();
         write(&run, &mut text).expect("a write to memory cannot fail");
         let text = String::from_utf8(text).expect("the text is UTF-8");

@@ -24,12 +24,12 @@ use tempfile::TempDir;
 
 use super::points;
 use super::results::Fault;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::handin::restrictions;
 use crate::lab::handin::submission::Submission;
 use crate::runner::lock::Lock;
 use crate::runner::process::Process;
-use crate::runner::sandbox::{self, Capture, Limits, Sandbox};
+use crate::runner::sandbox::{self, Limits, OutputCapture, Sandbox};
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::{self, Test, Workspace};
 use handout::contents::{Handout, Item, LOCK};
@@ -111,7 +111,8 @@ impl Artifacts {
     /// Makes the copy readable by the user account that runs the tests.
     pub(super) fn make_readable(&self) -> Result<()> {
         let folder = self.copy.path();
-        crate::platform::set_world_access(folder, true).with_context(|| cannot("change", folder))
+        crate::platform::set_world_access(folder, true)
+            .with_context(|| error_context("change", folder))
     }
 }
 
@@ -124,9 +125,9 @@ impl BuildWorkspace {
         graded: &[&Lab],
         sandbox: Sandbox,
     ) -> Result<Self> {
-        let target = crate::cargo::folders(kit)?.target_directory;
+        let target = crate::cargo::build_dirs(kit)?.target_directory;
         let root = target.join("grade").join(handout.edition.year.to_string());
-        let lock = Lock::take(&root).map_err(|_| {
+        let lock = Lock::acquire(&root).map_err(|_| {
             anyhow!("another `lab grade` is using this repository: wait until it has ended")
         })?;
         let all_items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
@@ -146,7 +147,7 @@ impl BuildWorkspace {
         // Remove any copies that a killed grader left behind.
         let _ = fs::remove_dir_all(builder.copies_dir());
         fs::create_dir_all(builder.copies_dir())
-            .with_context(|| cannot("create", &builder.root))?;
+            .with_context(|| error_context("create", &builder.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
         builder.write_sources(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
@@ -168,7 +169,7 @@ impl BuildWorkspace {
     /// change this file. Returns whether a crate comes from a Git repository.
     fn keep_lock_file(&mut self) -> Result<bool> {
         let path = self.labs_dir().join(LOCK);
-        let contents = fs::read_to_string(&path).with_context(|| cannot("read", &path))?;
+        let contents = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
         self.replace_item(Path::new(LOCK), contents.as_bytes());
         Ok(contents.contains("source = \"git+"))
     }
@@ -213,7 +214,7 @@ impl BuildWorkspace {
             let path = self.labs_dir().join(source);
             let emptied =
                 File::create(&path).and_then(|it| it.set_modified(SystemTime::UNIX_EPOCH));
-            emptied.with_context(|| cannot("write", &path))?;
+            emptied.with_context(|| error_context("write", &path))?;
         }
         Ok(())
     }
@@ -229,7 +230,7 @@ impl BuildWorkspace {
         let readable = readable.chain([self.toolchain_dir.clone(), self.labs_dir()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
         let allowed = self.sandbox.with_writable(&self.target_dir());
-        self.sandbox = allowed.with_context(|| cannot("change", &self.target_dir()))?;
+        self.sandbox = allowed.with_context(|| error_context("change", &self.target_dir()))?;
         Ok(())
     }
 
@@ -278,7 +279,7 @@ impl BuildWorkspace {
         let cleaned = self.clean();
         let mut builds = builds?;
         cleaned?;
-        if !self.sandbox.isolates() {
+        if !self.sandbox.is_isolated() {
             builds.blocks_next_build = self.tests.iter().any(points::is_hidden);
             // The tests refer to these binaries by their paths in the build workspace.
             for binary in labs.iter().flat_map(|lab| self.helper_binaries(lab)) {
@@ -380,7 +381,7 @@ impl BuildWorkspace {
     fn copy_sources(&self, items: &[Item]) -> Result<Artifacts> {
         let copy = tempfile::tempdir_in(self.copies_dir())
             .and_then(|copy| crate::platform::set_world_access(copy.path(), false).map(|()| copy));
-        let copy = copy.with_context(|| cannot("write", &self.copies_dir()))?;
+        let copy = copy.with_context(|| error_context("write", &self.copies_dir()))?;
         let is_read = |item: &&Item| {
             self.handout.lab_at(&item.path).is_some() || item.path.iter().count() == 1
         };
@@ -390,7 +391,7 @@ impl BuildWorkspace {
         // Some limits and checks depend on the year, which the tester reads from this file.
         let record = copy.path().join("labs").join(handout::record::NAME);
         let year = serde_json::json!({ "year": self.handout.edition.year });
-        fs::write(&record, year.to_string()).with_context(|| cannot("write", &record))?;
+        fs::write(&record, year.to_string()).with_context(|| error_context("write", &record))?;
         Ok(Artifacts { copy, problems: BTreeMap::new() })
     }
 
@@ -398,7 +399,10 @@ impl BuildWorkspace {
     fn clean(&self) -> Result<()> {
         self.write_sources(&Submission::default(), Stage::Public, Atomics::Simulated, true)?;
         let mut cargo = crate::cargo::command("clean");
-        crate::cargo::build_in(cargo.args(["--offline", "--color=never"]), &self.target_dir());
+        crate::cargo::set_target_dir(
+            cargo.args(["--offline", "--color=never"]),
+            &self.target_dir(),
+        );
         cargo.args(
             self.student_labs().map(|lab| format!("--package={}", self.package_name(lab.package))),
         );
@@ -409,7 +413,7 @@ impl BuildWorkspace {
     fn compile(&self, lab: &Lab, stop: &StopFlag) -> Result<Option<String>> {
         // The linker must make new files, because a copy may have a link to the old ones.
         self.tests_of(lab).for_each(|test| _ = fs::remove_file(&test.binary));
-        let cargo = self.workspace().build_tests(&self.cargo_packages(lab));
+        let cargo = self.workspace().build_tests_command(&self.cargo_packages(lab));
         let mut command = Command::new(self.toolchain_dir.join("bin/cargo"));
         command.args(cargo.get_args()).args(["--offline", "--quiet", "--color=never"]);
         command.current_dir(self.labs_dir()).env("CARGO_HOME", cargo_home()).env("HOME", "/tmp");
@@ -420,22 +424,22 @@ impl BuildWorkspace {
                 .iter()
                 .any(|start| name.as_encoded_bytes().starts_with(start.as_bytes()))
         }));
-        crate::cargo::build_in(&mut command, &self.target_dir());
+        crate::cargo::set_target_dir(&mut command, &self.target_dir());
         let mut command = self.sandbox.wrap(&command);
-        let started = Capture::attach(command.stdin(Stdio::null()))
+        let started = OutputCapture::attach(command.stdin(Stdio::null()))
             .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
         drop(command);
         let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
-        while excess.is_none() && !process.wait(LIMIT_POLL_INTERVAL) && !stop.requested() {
+        while excess.is_none() && !process.wait(LIMIT_POLL_INTERVAL) && !stop.is_requested() {
             excess = self.sandbox.exceeded_limit(&process);
         }
-        let status = self.sandbox.status(process.end().status);
+        let status = self.sandbox.inner_status(process.kill_and_reap().status);
         let messages = String::from_utf8_lossy(&capture.finish()).into_owned();
         let name = self.package_name(lab.package);
         let mut lines = messages.lines().map(str::trim);
         let host_failure = lines.find(|line| {
-            sandbox::is_shortage(line)
+            sandbox::is_resource_shortage(line)
                 || HOST_FAILURE_MESSAGES.iter().any(|text| line.contains(text))
         });
         match (excess, host_failure) {
@@ -443,7 +447,7 @@ impl BuildWorkspace {
                 self.tests_of(lab).try_for_each(|test| rename_to_listed_path(&test.binary))?;
                 Ok(None)
             }
-            _ if stop.requested() => bail!("the grader has stopped the compiler"),
+            _ if stop.is_requested() => bail!("the grader has stopped the compiler"),
             (Some(limit), _) => Ok(Some(format!("{name} does not compile; the compiler {limit}"))),
             (None, None) if messages.contains("could not compile") => Ok(Some(format!(
                 "{}:\n{messages}",
@@ -482,7 +486,7 @@ impl BuildWorkspace {
 
     /// Returns a test with the paths at which it finds the files of a copy.
     pub(super) fn relocate_test(&self, built: &Artifacts, test: &Test) -> Test {
-        if self.sandbox.isolates() {
+        if self.sandbox.is_isolated() {
             return test.clone();
         }
         let [binary, folder] =
@@ -551,21 +555,21 @@ fn rename_to_listed_path(listed: &Path) -> Result<()> {
         return Ok(());
     }
     let folder = listed.parent().expect("a file is in a folder");
-    let entries = fs::read_dir(folder).with_context(|| cannot("read", folder))?;
+    let entries = fs::read_dir(folder).with_context(|| error_context("read", folder))?;
     let newest = (entries.flatten().map(|entry| entry.path()))
         .filter(|path| {
             cargo_target_name(path) == cargo_target_name(listed)
                 && path.extension() == listed.extension()
         })
         .max_by_key(|path| path.metadata().and_then(|file| file.modified()).ok())
-        .with_context(|| cannot("find", listed))?;
-    fs::rename(newest, listed).with_context(|| cannot("write", listed))
+        .with_context(|| error_context("find", listed))?;
+    fs::rename(newest, listed).with_context(|| error_context("write", listed))
 }
 
 fn ensure_hard_link(from: &Path, to: &Path) -> Result<()> {
     let linked = fs::create_dir_all(to.parent().expect("a file is in a folder"))
         .and_then(|()| if to.exists() { Ok(()) } else { fs::hard_link(from, to) });
-    linked.with_context(|| cannot("copy", from))
+    linked.with_context(|| error_context("copy", from))
 }
 
 /// Returns our solutions that follow the rules for students. Leaves out extra labs, and any

@@ -12,7 +12,7 @@ use super::results::{Fault, Grade, Results};
 use crate::backup::has_added_field;
 use crate::files::is_regular_file;
 use crate::lab::options::Outputs;
-use crate::plural::counted;
+use crate::plural::pluralize;
 
 const POINTS_FIELD: &str = "points";
 
@@ -76,7 +76,7 @@ pub(super) fn check_overwrite(files: &Outputs, names: &BTreeSet<&str>, scope: Sc
                 "{} would lose {}, such as that of {first}: name a different file, add to the \
                  grades with `lab grade --json FILE --resume`, or replace them with --overwrite",
                 printing::escaped_name(path),
-                counted(lost.len() as u64, "grade"),
+                pluralize(lost.len() as u64, "grade"),
             );
         }
     }

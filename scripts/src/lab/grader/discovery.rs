@@ -12,7 +12,7 @@ use tempfile::TempDir;
 use super::audit::Inventory;
 use super::downloads::{self, Export, Student, Team};
 use super::scheme;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::handin::submission::{self, Submission};
 use crate::lab::handin::{archive, submit};
 use handout::edition::Edition;
@@ -52,7 +52,7 @@ impl Entry {
 /// Returns the submission at a path. If `all` is true, returns the submissions in this folder or
 /// archive, sorted by name. `ignored` are the files of the grader, which may be in the folder too.
 pub(super) fn find(path: &Path, all: bool, ignored: &[&PathBuf]) -> Result<Download> {
-    let full = path.canonicalize().with_context(|| cannot("read", path))?;
+    let full = path.canonicalize().with_context(|| error_context("read", path))?;
     if !all {
         let name = stem(&file_name(&full)).to_owned();
         let students = Vec::from_iter(downloads::owner(&name, &[]));
@@ -82,7 +82,8 @@ pub(super) fn find(path: &Path, all: bool, ignored: &[&PathBuf]) -> Result<Downl
 /// Reads these entries of a folder, and Gradescope's metadata if the folder has it.
 fn read_download(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
     let metadata = folder.join(downloads::METADATA_FILE);
-    let teams = downloads::read_teams(&metadata).with_context(|| cannot("read", &metadata))?;
+    let teams =
+        downloads::read_teams(&metadata).with_context(|| error_context("read", &metadata))?;
     let mut inventory = Inventory::from_iter(paths.iter().map(|it| (file_name(it), Vec::new())));
     inventory.extend(teams.iter().map(|(folder, team)| (folder.clone(), team.submitters.clone())));
     let mut entries = group_attempts(paths, &mut inventory);
@@ -90,7 +91,7 @@ fn read_download(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     let mut export = None;
     if !teams.is_empty() {
-        let text = reading::read(&metadata).with_context(|| cannot("read", &metadata))?;
+        let text = reading::read(&metadata).with_context(|| error_context("read", &metadata))?;
         let submissions =
             teams.into_iter().map(|(folder, it)| (it.name(&folder), it.submitters)).collect();
         export = Some(Export { digest: scheme::digest([&*text]), submissions });
@@ -102,7 +103,7 @@ fn unpack(download: &Path) -> Result<TempDir> {
     let folder = tempfile::tempdir().context("cannot create a folder")?;
     let unpacked = File::open(download).and_then(|file| archive::unpack(file, folder.path()));
     unpacked.map(|()| folder).map_err(|error| {
-        anyhow!("{} ({error}): unpack it, and name its folder", cannot("unpack", download))
+        anyhow!("{} ({error}): unpack it, and name its folder", error_context("unpack", download))
     })
 }
 
@@ -119,7 +120,7 @@ fn is_class_folder(path: &Path) -> bool {
 fn list_entries(folder: &Path, ignored: &[&PathBuf]) -> Result<Vec<PathBuf>> {
     let paths = fs::read_dir(folder)
         .and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect::<io::Result<Vec<_>>>());
-    let mut paths = paths.with_context(|| cannot("read", folder))?;
+    let mut paths = paths.with_context(|| error_context("read", folder))?;
     paths.sort();
     paths.retain(|path| {
         let name = file_name(path);

@@ -25,7 +25,7 @@ use crate::backup::Writer;
 use crate::lab::Exit;
 use crate::lab::handin::submission::Submission;
 use crate::lab::options::{Options, Rubric, SandboxArgs};
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::names;
 use crate::runner::sandbox::{self, Limits, Sandbox};
 use crate::runner::stop::StopFlag;
@@ -39,8 +39,8 @@ const MAX_IN_FLIGHT_PER_CORE: usize = 4;
 
 /// Runs `lab check`.
 pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
-    crate::platform::require_limits()?;
-    let kit = crate::root::kit()?;
+    crate::platform::require_sandbox_support()?;
+    let kit = crate::root::repo_root()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, host, None)?;
@@ -50,10 +50,10 @@ pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
 
 /// Runs `lab grade`.
 pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
-    crate::platform::require_limits()?;
+    crate::platform::require_sandbox_support()?;
     let Options { folder, rules, host, files, .. } = options;
     let shard = options.shard.as_deref().map(parse_shard).transpose().map_err(Error::msg)?;
-    let kit = crate::root::kit()?;
+    let kit = crate::root::repo_root()?;
     let gradebook = Gradebook::open(files)?;
     let mut own: Vec<_> = files.paths().chain(&rules.secret).chain(&rules.points).collect();
     own.extend(files.roster.iter().chain(gradebook.as_ref().map(|it| &it.path)));
@@ -192,8 +192,8 @@ impl<'a> Grader<'a> {
         let limits =
             Limits { memory: host.memory.unwrap_or(session::LIMITS.memory), ..session::LIMITS };
         let mut sandbox = Sandbox::new(limits, host.user_id);
-        sandbox.secret = Some(kit.to_owned());
-        match sandbox.isolate() {
+        sandbox.hidden_folder = Some(kit.to_owned());
+        match sandbox.enable_isolation() {
             Ok(()) => {}
             Err(reason) if host.require_isolation => return Err(reason),
             Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason:#}"),
@@ -229,7 +229,7 @@ impl<'a> Grader<'a> {
             code.labs.contains(&self.builder.package_name(&planned.test.package))
         });
         sample.dedup_by(|PlannedTest { test, .. }, first| {
-            (&test.package, test.last_word()) == (&first.test.package, first.test.last_word())
+            (&test.package, test.name_suffix()) == (&first.test.package, first.test.name_suffix())
                 && !points::is_hidden(test)
         });
         if sample.is_empty() {
@@ -254,7 +254,7 @@ impl<'a> Grader<'a> {
                 .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
             failed.map_or(Ok(()), |(name, failure)| Err(anyhow!("{name}: {}", failure.headline())))
         });
-        if self.stop.requested() {
+        if self.stop.is_requested() {
             bail!("stopped before the first submission: nothing is graded");
         }
         checked.context("nothing is graded, because the kit's own solution fails here")
@@ -312,7 +312,7 @@ impl<'a> Grader<'a> {
             year: self.scheme.edition.year,
             seeds: self.scheme.seeds,
             real: options.rules.real,
-            isolated: self.sandbox.isolates(),
+            isolated: self.sandbox.is_isolated(),
             kit: results::kit_commit(kit),
             setup: scheme::digest(
                 code.iter().map(|item| &*item.contents).chain([rules.as_bytes()]),
@@ -392,7 +392,7 @@ impl<'a> Grader<'a> {
         let other = code.year.filter(|own| *own != year);
         let other =
             other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
-        let late = self.stop.requested().then(|| session::TIME_LIMIT_NOTE.to_owned());
+        let late = self.stop.is_requested().then(|| session::TIME_LIMIT_NOTE.to_owned());
         let shared = report::shared_static_note(&tests);
         if let Some(note) = &shared {
             let line = format!("{}: {note}", entry.name);
@@ -453,7 +453,7 @@ impl Reporter<'_> {
         if others > 0 {
             printing::error_line!(
                 "the files also keep {}",
-                counted(others as u64, "earlier result")
+                pluralize(others as u64, "earlier result")
             );
         }
         results.not_graded.retain(|name, _| names.contains(&**name));

@@ -12,7 +12,7 @@ use super::results::Results;
 use super::roster::Roster;
 use super::roster_matches::{Match, Matches};
 use super::uploads::Upload;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::options::Outputs;
 
 #[derive(Debug)]
@@ -46,7 +46,7 @@ impl Gradebook {
                 bail!("{} is the roster: write to a different file", escaped_name(output));
             }
         }
-        let context = || cannot("use the roster", source);
+        let context = || error_context("use the roster", source);
         let mut roster = Roster::read(source).with_context(context)?;
         let column = Column::new(&mut roster, files.column.as_deref()).with_context(context)?;
         Ok(Some(Gradebook { roster, path, column, keeps_existing_grades: files.keep_grades }))

@@ -12,7 +12,7 @@ use super::results::{self, Fault, Row, TestGrade};
 use super::scheme::Scheme;
 use super::{report, student_view};
 use crate::backup::Writer;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::handin::archive;
 use crate::lab::options::Gradescope;
 use crate::stdout;
@@ -30,7 +30,7 @@ const RESERVED_MIB: u64 = 256;
 /// Runs `lab gradescope`.
 pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
     let Gradescope { file, rules, minutes, memory } = options;
-    let kit = crate::root::kit()?;
+    let kit = crate::root::repo_root()?;
     if rules.tests.is_empty() {
         bail!("name the tests of the assignment, such as raft or 2A");
     }
@@ -46,7 +46,7 @@ pub(in crate::lab) fn run(options: &Gradescope) -> Result<()> {
             is_students: false,
         });
     };
-    let read = |path: &Path| fs::read(path).with_context(|| cannot("read", path));
+    let read = |path: &Path| fs::read(path).with_context(|| error_context("read", path));
     let mut words = rules.to_args(year);
     words.push(format!("--memory={}", memory - RESERVED_MIB));
     for (name, path) in [("points", &rules.points), ("secret", &rules.secret)] {

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
 
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::runner::workspace::Test;
 use handout::course::{Entry, Lab, Part, leaf, split};
 use handout::edition::Edition;
@@ -23,7 +23,7 @@ impl Points {
     /// Reads the instructor's table, if there is one.
     pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self> {
         let Some(path) = path else { return Ok(Points::Course) };
-        let text = reading::read_to_string(path).with_context(|| cannot("read", path))?;
+        let text = reading::read_to_string(path).with_context(|| error_context("read", path))?;
         Self::parse(&text, &printing::escaped_name(path), edition)
     }
 
@@ -106,13 +106,13 @@ pub(super) fn is_hidden(test: &Test) -> bool {
 
 /// Returns the part whose tag is the suffix of the test's name.
 pub(super) fn part_of<'a>(edition: &'a Edition, test: &Test) -> Option<&'a Part> {
-    edition.parts_of(Lab::of(&test.package)?).find(|part| part.filter() == test.last_word())
+    edition.parts_of(Lab::of(&test.package)?).find(|part| part.filter() == test.name_suffix())
 }
 
 /// Returns the rows of a table that are about a test, the most exact first. A row has the
 /// test's or the part's name in this repository or in the year of the course.
 fn lookup_keys(edition: &Edition, lab: &Lab, test: &Test) -> Vec<String> {
-    let (name, last) = (test.name().to_owned(), test.last_word().to_owned());
+    let (name, last) = (test.name().to_owned(), test.name_suffix().to_owned());
     let Some((part, entry)) = edition.entry_of(lab.package, &test.path) else {
         // If the year has another form of the test, the names of other years mean that form.
         let is_it = |entry: &&Entry| edition.is_called(lab, entry, &test.path);

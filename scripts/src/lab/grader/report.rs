@@ -11,9 +11,9 @@ use super::results::{Fault, Grade, Results, Row, TestGrade};
 use super::uploads::Upload;
 use super::{csv_report, downloads, student_view};
 use crate::backup::Writer;
-use crate::files::{cannot, is_regular_file};
+use crate::files::{error_context, is_regular_file};
 use crate::lab::options::Outputs;
-use crate::plural::counted;
+use crate::plural::pluralize;
 use crate::runner::junit;
 use crate::runner::results::{Tally, describe_undecided};
 use handout::checkout;
@@ -33,7 +33,7 @@ fn summary(grade: &Grade) -> String {
 /// Flags code that tampered with the tester's report, so that its zero stands out.
 fn forgery_note(grade: &Grade) -> Option<String> {
     let tests = grade.tests.iter().filter(|test| test.is_forged).count();
-    (tests > 0).then(|| format!("FORGED results in {}", counted(tests as u64, "test")))
+    (tests > 0).then(|| format!("FORGED results in {}", pluralize(tests as u64, "test")))
 }
 
 /// Returns a note if a static may have cost points.
@@ -138,7 +138,7 @@ pub(super) fn check_writable(files: &Outputs) -> Result<()> {
             true => fs::create_dir_all(path),
             false => fs::OpenOptions::new().create(true).append(true).open(path).map(drop),
         };
-        made.with_context(|| cannot("write", path))?;
+        made.with_context(|| error_context("write", path))?;
     }
     Ok(())
 }
@@ -193,7 +193,7 @@ fn write(
         out.write(path, csv_report::csv(results), |old, new| lost_grades(parse_csv, old, new))?;
     }
     let Some(folder) = &files.reports else { return Ok(()) };
-    fs::create_dir_all(folder).with_context(|| cannot("write", folder))?;
+    fs::create_dir_all(folder).with_context(|| error_context("write", folder))?;
     for (name, row) in results.rows() {
         if is_new(name) && !matches!(row, Err(Fault::Pending)) {
             let report = student_report(name, row, results);
@@ -236,7 +236,7 @@ pub(super) fn write_file(path: &Path, contents: &[u8]) -> Result<()> {
         Ok(real) if is_regular_file(path) => {
             checkout::write(&real, contents, false).map_err(Error::msg)
         }
-        _ => fs::write(path, contents).with_context(|| cannot("write", path)),
+        _ => fs::write(path, contents).with_context(|| error_context("write", path)),
     }
 }
 
@@ -246,20 +246,24 @@ fn to_junit(results: &Results) -> String {
         let mut suite = match row {
             Ok(grade) => {
                 let case = |test: &TestGrade| match test.tally.runs {
-                    0 => junit::not_run(&test.tally, &score_reason(grade, test)),
-                    _ => junit::case(&test.tally),
+                    0 => junit::not_run_case(&test.tally, &score_reason(grade, test)),
+                    _ => junit::test_case(&test.tally),
                 };
                 junit::suite(name, grade.wall_s, grade.tests.iter().map(case))
             }
             Err(fault) => {
                 let tally = Tally { test: "not graded".to_owned(), ..Tally::default() };
-                junit::suite(name, 0.0, [junit::not_run(&tally, &fault.to_string())].into_iter())
+                junit::suite(
+                    name,
+                    0.0,
+                    [junit::not_run_case(&tally, &fault.to_string())].into_iter(),
+                )
             }
         };
         suite.add_property(("kit", &*results.kit));
         suite
     };
-    junit::file("lab grade", results.rows().into_iter().map(suite).collect())
+    junit::suites_to_xml("lab grade", results.rows().into_iter().map(suite).collect())
 }
 
 /// Returns the results as a page: a table of all submissions, and a table for each one.
@@ -326,7 +330,7 @@ pub(super) mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::runner::results::Failed;
+    use crate::runner::results::FailureRecord;
     use crate::runner::{Failure, Run};
 
     /// A submission with a test that passed, one that failed, and one that did not compile.
@@ -347,9 +351,9 @@ pub(super) mod tests {
             message: "<no> leader".into(),
             place: Some("a.rs:1".into()),
         };
-        let run = Run { seed: 3, seconds: None, measured: None, failure: Some(failure) };
+        let run = Run { seed: 3, seconds: None, metrics: None, failure: Some(failure) };
         tests[1].tally.add_run(&run);
-        tests[1].tally.add_failure(Failed::new(run, "LAB_SEED=0x3 cargo test".into()));
+        tests[1].tally.add_failure(FailureRecord::new(run, "LAB_SEED=0x3 cargo test".into()));
         let problems =
             BTreeMap::from([("kvraft".into(), "kvraft does not compile:\nerror: <x>".into())]);
         Grade::new("alice & bob", Duration::from_secs(2), problems, tests)

@@ -15,7 +15,7 @@ use super::gradebook::Gradebook;
 use super::uploads::{self, Upload};
 use super::{owners, report};
 use crate::backup::Writer;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::Exit;
 use crate::lab::options::Outputs;
 use crate::runner::results::Tally;
@@ -190,7 +190,7 @@ impl Results {
 
     /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
     pub(super) fn load(path: &Path) -> Result<Option<Self>> {
-        let text = reading::read(path).with_context(|| cannot("read", path))?;
+        let text = reading::read(path).with_context(|| error_context("read", path))?;
         if text.is_empty() {
             return Ok(None);
         }

@@ -8,7 +8,7 @@ use sha2::{Digest, Sha256};
 
 use super::points::{self, Points};
 use super::results::TestGrade;
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::lab::options::Rubric;
 use crate::runner::names::{self, Years};
 use crate::runner::results::Tally;
@@ -138,14 +138,14 @@ impl<'a> Scheme<'a> {
             let each = (course().map(worth).sum::<f64>() / 2.0 / count).round().max(1.0);
             let mut chosen: Vec<_> =
                 own().filter(|test| is_named(test) || is_added(test)).collect();
-            chosen.sort_by_key(|test| test.last_word());
+            chosen.sort_by_key(|test| test.name_suffix());
             let mut last_part = "";
             for test in chosen {
                 let points = if worth(test) == 0.0 && is_added(test) { each } else { worth(test) };
                 if points > 0.0 {
                     // Real time is slow, so by default only the first test of each part uses it.
                     let is_first =
-                        std::mem::replace(&mut last_part, test.last_word()) != test.last_word();
+                        std::mem::replace(&mut last_part, test.name_suffix()) != test.name_suffix();
                     let real_runs = self.rules.real.unwrap_or(is_first.into());
                     let real_runs = if is_added(test) { 0 } else { real_runs };
                     plan.push(PlannedTest {
@@ -185,7 +185,7 @@ impl<'a> Scheme<'a> {
         let share = |tally: &Tally| match tally.failed {
             _ if tally.runs == 0 => 0.0,
             0 => 1.0,
-            _ if self.by_rate => (1.0 - 2.0 * tally.rate()).max(0.0),
+            _ if self.by_rate => (1.0 - 2.0 * tally.failure_rate()).max(0.0),
             _ => 0.0,
         };
         for index in 0..tests.len() {
@@ -218,7 +218,7 @@ impl<'a> Scheme<'a> {
 /// Reads the secret. Editors differ in what they put around a line. It is not decoded, because a
 /// secret may be random bytes.
 fn read_secret(path: &Path) -> Result<String> {
-    let bytes = fs::read(path).with_context(|| cannot("read", path))?;
+    let bytes = fs::read(path).with_context(|| error_context("read", path))?;
     let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();
     if text.is_empty() {
         bail!("{} is empty: write a secret text into it", printing::escaped_name(path));

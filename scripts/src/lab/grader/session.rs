@@ -21,7 +21,7 @@ use crate::runner::sandbox::{Limits, Sandbox};
 use crate::runner::stop::StopFlag;
 use crate::runner::workspace::Test;
 use crate::runner::{
-    Clock, Metrics, NO_STATE_CHECKS, Outcome, Purpose, Run, Runner, Seeds, logs, replay,
+    Clock, Metrics, NO_STATE_CHECKS, Outcome, Run, RunMode, Runner, Seeds, logs, replay,
 };
 
 /// The resource limits of a simulated run.
@@ -83,7 +83,7 @@ impl<'a> Session<'a> {
         let graded = |&planned: &&'a PlannedTest| {
             let PlannedTest { test, points: of, .. } = planned;
             let part =
-                format!("{} {}", grader.builder.package_name(&test.package), test.last_word());
+                format!("{} {}", grader.builder.package_name(&test.package), test.name_suffix());
             let (tally, hidden) = (Tally::new(test), points::is_hidden(test));
             (
                 planned,
@@ -164,7 +164,7 @@ impl<'a> Session<'a> {
 
     fn process_runner(&self) -> Result<Runner> {
         let mut runner = self.runner(Clock::Real, false)?;
-        runner.has_processes = true;
+        runner.servers_as_processes = true;
         if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
             limits.processes *= usize::from(MULTIPROCESS_LIMIT_FACTOR);
             limits.memory *= u64::from(MULTIPROCESS_LIMIT_FACTOR);
@@ -181,7 +181,7 @@ impl<'a> Session<'a> {
     ) -> Result<bool> {
         let Grader { builder, scheme, machine, stop, .. } = self.grader;
         let graded = &mut *graded.lock().expect("no run panics");
-        if scheme.has_lost_all_points(planned, &graded.tally) || stop.requested() {
+        if scheme.has_lost_all_points(planned, &graded.tally) || stop.is_requested() {
             return Ok(false);
         }
         let test = builder.relocate_test(self.artifacts, &planned.test);
@@ -216,11 +216,11 @@ impl<'a> Session<'a> {
                 failure.message.insert_str(0, &limit);
             }
             let command =
-                replay::Command::new(runner.clock, &builder.workspace(), None, run_env_var)
-                    .with_processes(runner.has_processes);
+                replay::CommandBuilder::new(runner.clock, &builder.workspace(), None, run_env_var)
+                    .with_processes(runner.servers_as_processes);
             // In the student's workspace, the package has the name of that year.
             let named = Test { package: builder.package_name(&test.package), ..test };
-            graded.tally.add_failure(command.failed(&named, run));
+            graded.tally.add_failure(command.failure_record(&named, run));
             graded.diagnosis.get_or_insert(output);
         }
         Ok(needs_more_seeds)
@@ -258,19 +258,19 @@ fn run_env_var(name: &str) -> Option<String> {
 
 /// Makes one run. Returns `None` if the grader has stopped it.
 fn run_once(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> {
-    let outcome = runner.run(test, Seeds { start: seed, count: 1 }, Purpose::Verbose(0));
+    let outcome = runner.run(test, Seeds { start: seed, count: 1 }, RunMode::Verbose(0));
     let outcome = outcome.with_context(|| format!("{} cannot run", test.name()))?;
     let output = logs::read_tail(&outcome.output, MAX_DIAGNOSIS_BYTES).unwrap_or_default();
     let output = String::from_utf8_lossy(&output).into_owned();
-    outcome.discard();
-    let Outcome { runs, ended, is_forged, .. } = outcome;
+    outcome.remove_output();
+    let Outcome { runs, exit: ended, is_report_forged: is_forged, .. } = outcome;
     Ok(runs.into_iter().next().map(|run| Attempt { run, ended, output, is_forged }))
 }
 
 /// Returns false if a run shows that its test starts processes, so that seeds mean nothing. Only a
 /// run that has passed can show this: one that is stuck or ends its process has no trace either.
 fn needs_more_seeds(run: &Run) -> bool {
-    run.failure.is_some() || run.measured.as_ref().is_none_or(Metrics::is_simulation)
+    run.failure.is_some() || run.metrics.as_ref().is_none_or(Metrics::is_simulation)
 }
 
 /// Does the work for each item on a thread of its own, and returns the first error.
@@ -292,9 +292,13 @@ mod tests {
 
     fn is_retried(finding: Finding, was_disturbed: bool) -> bool {
         let failure = Some(Failure { message: "it fails".into(), place: None, finding });
-        let run = Run { seed: 1, seconds: None, measured: None, failure };
-        let ended =
-            ExitInfo { status: Default::default(), wall: TIMEOUT, user: TIMEOUT, system: TIMEOUT };
+        let run = Run { seed: 1, seconds: None, metrics: None, failure };
+        let ended = ExitInfo {
+            status: Default::default(),
+            wall_time: TIMEOUT,
+            user_time: TIMEOUT,
+            system_time: TIMEOUT,
+        };
         let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
         attempt.retry_reason(was_disturbed).is_some()
     }

@@ -8,7 +8,7 @@ use anyhow::{Context, Error, Result, anyhow, bail};
 
 use super::submission::Submission;
 use super::{archive, letter_case, restrictions};
-use crate::files::cannot;
+use crate::files::error_context;
 use crate::{cargo, root, stdout};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::{Lab, Part};
@@ -76,7 +76,7 @@ fn pack(
 
     printing::error_line!("checking that your code compiles for the grader");
     let items = grader_files(root, record, handout)?;
-    let build_dir = cargo::folders(root)?.target_directory.join("submit");
+    let build_dir = cargo::build_dirs(root)?.target_directory.join("submit");
     restrictions::write_workspace(&build_dir.join("labs"), &items, &code, &needed)?;
     for lab in graded.iter().map(package) {
         check_compiles(&build_dir, &items, &lab)?;
@@ -137,7 +137,7 @@ fn grader_files(root: &Path, record: &Record, handout: &Handout) -> Result<Vec<I
 fn check_compiles(build_dir: &Path, items: &[Item], lab: &str) -> Result<()> {
     let mut cargo = cargo::command("check");
     cargo.arg("--manifest-path").arg(build_dir.join("labs/Cargo.toml"));
-    cargo::build_in(&mut cargo, &build_dir.join("target"));
+    cargo::set_target_dir(&mut cargo, &build_dir.join("target"));
     cargo.args(["-p", lab, "--test", "*"]);
     let done = cargo.args(["--quiet", "--color=never"]).stdin(Stdio::null()).output();
     let done = done.context("cannot start Cargo")?;
@@ -157,7 +157,7 @@ fn item(path: PathBuf, contents: Vec<u8>) -> Item {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>> {
-    fs::read(path).with_context(|| cannot("read", path))
+    fs::read(path).with_context(|| error_context("read", path))
 }
 
 #[cfg(test)]

@@ -8,8 +8,8 @@ use record::batch::{Failure, MANY_SEEDS};
 use record::{FailureKind, name};
 
 use super::{Part, Progress, TortureSuite, UnprovenFix, next_part};
-use crate::past_runs::{REAL_TIME_RUNS, TestHistory};
-use crate::plural::counted;
+use crate::past_runs::{REAL_TIME_RUNS_FOR_FIX, TestHistory};
+use crate::plural::pluralize;
 
 /// PowerShell cannot run the launcher scripts, so Windows uses the Cargo aliases.
 const DSTEST_CMD: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };
@@ -28,7 +28,7 @@ impl Progress {
         {
             let mut tests = format!("{} in {package}", test.name);
             if !others.is_empty() {
-                let _ = write!(tests, ", and of {}", counted(others.len() as u64, "other test"));
+                let _ = write!(tests, ", and of {}", pluralize(others.len() as u64, "other test"));
             }
             let seeds: u64 = fixes.iter().map(|it| it.seeds).sum();
             return format!(
@@ -73,7 +73,7 @@ impl Progress {
             let Some((test, failure)) = failed.first() else { continue };
             let _ = write!(text, "note: {package} has failed {}", test.name);
             if failed.len() > 1 {
-                let _ = write!(text, " and {}", counted(failed.len() as u64 - 1, "other test"));
+                let _ = write!(text, " and {}", pluralize(failed.len() as u64 - 1, "other test"));
             }
             if test.is_outdated {
                 text.push_str(" before your last change");
@@ -89,11 +89,12 @@ impl Progress {
 impl Part {
     /// Returns a line if runs count as passed only because their checks gave up.
     fn undecided_note(&self) -> Option<String> {
-        let checks = match self.tests_run().map(|test| test.unknown).fold(0, u64::saturating_add) {
-            0 => return None,
-            1 => "1 check".to_owned(),
-            unknown => format!("{unknown} checks"),
-        };
+        let checks =
+            match self.tests_run().map(|test| test.undecided_checks).fold(0, u64::saturating_add) {
+                0 => return None,
+                1 => "1 check".to_owned(),
+                unknown => format!("{unknown} checks"),
+            };
         let note = "could not be decided; such a run counts as passed, but may be wrong";
         Some(format!("{}: {checks} {note}\n", self.name()))
     }
@@ -190,7 +191,8 @@ fn part_advice(part: &Part) -> String {
         return text + &format!("  then:       cargo test -p {package} {tag}\n");
     }
     let _ = writeln!(text, "  test:       cargo test -p {package} {tag}");
-    let runs = if lab.real_time.contains(&tag.as_str()) { REAL_TIME_RUNS } else { MANY_SEEDS };
+    let runs =
+        if lab.real_time.contains(&tag.as_str()) { REAL_TIME_RUNS_FOR_FIX } else { MANY_SEEDS };
     let _ = writeln!(text, "  then:       {DSTEST_CMD} -n {runs} {package}:{tag}");
     text
 }

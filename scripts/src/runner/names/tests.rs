@@ -4,7 +4,7 @@ use anyhow::Result;
 
 use super::*;
 
-fn tests() -> Vec<Test> {
+fn sample_tests() -> Vec<Test> {
     let raft = [
         "agreement::backup_2B",
         "detection::panics",
@@ -46,18 +46,18 @@ fn years(chosen: Option<u16>) -> Years {
     Years::new(None, chosen)
 }
 
-fn selected(names: &[&str], year: Option<u16>) -> Result<Vec<String>> {
+fn try_resolve(names: &[&str], year: Option<u16>) -> Result<Vec<String>> {
     let names: Vec<String> = names.iter().map(|&name| name.to_owned()).collect();
-    let tests = select(&names, years(year), &tests())?;
+    let tests = select(&names, years(year), &sample_tests())?;
     Ok(tests.iter().map(|test| format!("{} {}", test.package, test.name())).collect())
 }
 
 fn resolve(name: &str) -> Vec<String> {
-    selected(&[name], None).unwrap()
+    try_resolve(&[name], None).unwrap()
 }
 
-fn in_year(year: u16, name: &str) -> Vec<String> {
-    selected(&[name], Some(year)).unwrap()
+fn resolve_in_year(year: u16, name: &str) -> Vec<String> {
+    try_resolve(&[name], Some(year)).unwrap()
 }
 
 #[test]
@@ -100,22 +100,25 @@ fn torture_tests_are_selected_apart_from_the_course() {
     assert_eq!(resolve("raft:everything").len(), resolve("raft").len() + 1);
     assert_eq!(resolve("raft:persistence::figure_8_2C"), resolve("persistence::figure_8_2C"));
     assert_eq!(resolve("raftkv:all"), resolve("kvraft"));
-    assert_eq!(in_year(2024, "raft:3A"), resolve("2A"));
-    let error = selected(&["raft:figre_8_2C"], None).unwrap_err().to_string();
+    assert_eq!(resolve_in_year(2024, "raft:3A"), resolve("2A"));
+    let error = try_resolve(&["raft:figre_8_2C"], None).unwrap_err().to_string();
     let expected = "no test matches `raft:figre_8_2C`; the nearest names: figure_8_2C";
     assert!(error.starts_with(expected), "{error}");
-    assert!(selected(&["kvraft:X"], None).is_err());
+    assert!(try_resolve(&["kvraft:X"], None).is_err());
 }
 
 #[test]
 fn the_year_sets_the_lab_numbers() {
-    assert_eq!(in_year(2024, "3A"), resolve("2A"));
-    assert_eq!(in_year(2024, "3"), resolve("raft"));
-    assert_eq!(in_year(2024, "4A"), ["kvraft basic_3A"]);
-    assert_eq!(in_year(2024, "2"), resolve("kvsrv"));
-    assert_eq!(in_year(2024, "5"), [resolve("4A"), resolve("4B")].concat());
-    assert_eq!(in_year(2024, "5A"), ["shardctrler basic_4A", "shardkv static_shards_4B"]);
-    assert_eq!(in_year(2024, "5B"), ["shardkv concurrent_3_4B", "shardkv challenge_1_delete_4B"]);
+    assert_eq!(resolve_in_year(2024, "3A"), resolve("2A"));
+    assert_eq!(resolve_in_year(2024, "3"), resolve("raft"));
+    assert_eq!(resolve_in_year(2024, "4A"), ["kvraft basic_3A"]);
+    assert_eq!(resolve_in_year(2024, "2"), resolve("kvsrv"));
+    assert_eq!(resolve_in_year(2024, "5"), [resolve("4A"), resolve("4B")].concat());
+    assert_eq!(resolve_in_year(2024, "5A"), ["shardctrler basic_4A", "shardkv static_shards_4B"]);
+    assert_eq!(
+        resolve_in_year(2024, "5B"),
+        ["shardkv concurrent_3_4B", "shardkv challenge_1_delete_4B"]
+    );
 }
 
 #[test]
@@ -127,7 +130,7 @@ fn old_course_names_are_found() {
     assert_eq!(resolve("TestChallenge1Delete"), ["shardkv challenge_1_delete_4B"]);
     assert_eq!(resolve("TestStaticShards"), resolve("TestStaticShards5A"));
     assert_eq!(resolve("TestBasic"), ["kvraft basic_3A", "shardctrler basic_4A"]);
-    assert_eq!(in_year(2015, "TestBasic"), ["paxos basic_3A", "kvpaxos basic_3B"]);
+    assert_eq!(resolve_in_year(2015, "TestBasic"), ["paxos basic_3A", "kvpaxos basic_3B"]);
     assert_eq!(resolve("Test5DiskUse"), ["diskv test5_disk_use_5"]);
 }
 
@@ -148,27 +151,27 @@ fn names_in_rust_and_go_are_found() {
     assert_eq!(resolve("TestSnapshotInstallUnCrash2D"), ["raft snapshot_install_un_crash_2D"]);
     assert_eq!(resolve("For2023TestBackup2B"), ["raft backup_2B"]);
     assert_eq!(resolve("panics"), ["raft panics"]);
-    assert_eq!(in_year(2024, "TestBasic4A"), ["kvraft basic_3A"]);
-    assert_eq!(in_year(2024, "TestBasic2"), ["kvsrv basic_2"]);
+    assert_eq!(resolve_in_year(2024, "TestBasic4A"), ["kvraft basic_3A"]);
+    assert_eq!(resolve_in_year(2024, "TestBasic2"), ["kvsrv basic_2"]);
 }
 
 #[test]
 fn a_test_named_twice_runs_once() {
-    let names = selected(&["TestReElection2A", "2A"], None).unwrap();
+    let names = try_resolve(&["TestReElection2A", "2A"], None).unwrap();
     assert_eq!(names, ["raft re_election_2A", "raft initial_election_2A"]);
 }
 
 #[test]
 fn an_unknown_name_is_reported_with_the_nearest_names() {
-    let error = selected(&["2A", "figre_8_2C"], None).unwrap_err().to_string();
+    let error = try_resolve(&["2A", "figre_8_2C"], None).unwrap_err().to_string();
     assert!(error.starts_with("no test matches `figre_8_2C`; the nearest names: figure_8_2C"));
-    let error = selected(&["elect"], None).unwrap_err().to_string();
+    let error = try_resolve(&["elect"], None).unwrap_err().to_string();
     assert!(error.contains("`elect`; the nearest names: re_election_2A, initial_"), "{error}");
-    let error = selected(&["6B"], None).unwrap_err().to_string();
+    let error = try_resolve(&["6B"], None).unwrap_err().to_string();
     assert!(error.starts_with("no test matches `6B`; the nearest"), "{error}");
-    let error = selected(&["2A"], Some(2024)).unwrap_err().to_string();
+    let error = try_resolve(&["2A"], Some(2024)).unwrap_err().to_string();
     assert_eq!(error, "no test matches `2A` in 2024; try --year 2023");
-    let error = selected(&["5"], None).unwrap_err().to_string();
+    let error = try_resolve(&["5"], None).unwrap_err().to_string();
     assert_eq!(error, "no test matches `5` in 2023; try --year 2024 or 2015");
 }
 
@@ -180,26 +183,26 @@ fn a_year_selects_its_labs() {
         "kvpaxos basic_3B",
         "diskv test5_disk_use_5",
     ];
-    assert_eq!(in_year(2015, "all"), of_2015);
-    assert_eq!(in_year(2015, "3A"), ["paxos basic_3A"]);
-    assert_eq!(in_year(2015, "5"), ["diskv test5_disk_use_5"]);
-    assert_eq!(in_year(2015, "X"), ["diskv walk_X"]);
-    assert_eq!(in_year(2015, "everything").len(), 5);
-    assert_eq!(in_year(2013, "1"), ["lockservice many_L1"]);
+    assert_eq!(resolve_in_year(2015, "all"), of_2015);
+    assert_eq!(resolve_in_year(2015, "3A"), ["paxos basic_3A"]);
+    assert_eq!(resolve_in_year(2015, "5"), ["diskv test5_disk_use_5"]);
+    assert_eq!(resolve_in_year(2015, "X"), ["diskv walk_X"]);
+    assert_eq!(resolve_in_year(2015, "everything").len(), 5);
+    assert_eq!(resolve_in_year(2013, "1"), ["lockservice many_L1"]);
     assert_eq!(resolve("L1"), ["lockservice many_L1"]);
-    assert_eq!(in_year(2017, "1"), ["mapreduce-library one_failure_1D"]);
-    assert_eq!(in_year(2026, "4"), ["rsm basic_4A", "kvraft1 basic_4B"]);
-    assert_eq!(in_year(2026, "X"), ["raft votes_survive_restarts_X", "rsm walk_X"]);
+    assert_eq!(resolve_in_year(2017, "1"), ["mapreduce-library one_failure_1D"]);
+    assert_eq!(resolve_in_year(2026, "4"), ["rsm basic_4A", "kvraft1 basic_4B"]);
+    assert_eq!(resolve_in_year(2026, "X"), ["raft votes_survive_restarts_X", "rsm walk_X"]);
     assert_eq!(resolve("rsm"), ["rsm basic_4A"]);
 }
 
 #[test]
 fn a_part_has_the_tests_of_its_year() {
     let of_2026 = ["raft figure_8_unreliable_2C", "raft figure_8_2025"];
-    assert_eq!(in_year(2026, "3C"), of_2026);
-    assert_eq!(in_year(2026, "TestFigure83C"), ["raft figure_8_2025"]);
-    assert_eq!(in_year(2026, "raft1"), in_year(2026, "3"));
-    assert!(!in_year(2020, "raft").iter().any(|test| test.ends_with("2D")));
+    assert_eq!(resolve_in_year(2026, "3C"), of_2026);
+    assert_eq!(resolve_in_year(2026, "TestFigure83C"), ["raft figure_8_2025"]);
+    assert_eq!(resolve_in_year(2026, "raft1"), resolve_in_year(2026, "3"));
+    assert!(!resolve_in_year(2020, "raft").iter().any(|test| test.ends_with("2D")));
 }
 
 #[test]
@@ -245,8 +248,8 @@ fn the_name_of_a_replaced_test_selects_its_successor() {
     }
 }
 
-fn searched(name: &str, year: Option<u16>) -> Result<String> {
-    let found = search(&[name.to_owned()], years(year), &tests())?;
+fn resolve_fragment(name: &str, year: Option<u16>) -> Result<String> {
+    let found = select_fuzzy(&[name.to_owned()], years(year), &sample_tests())?;
     Ok(Vec::from_iter(found.iter().map(Test::name)).join(" "))
 }
 
@@ -263,9 +266,9 @@ fn unmatched_names_fall_back_to_substrings() {
         ("raft:Cras", None, "snapshot_install_un_crash_2D"),
         ("survive", None, "votes_survive_restarts_X"),
     ] {
-        assert_eq!(searched(name, year).unwrap(), expected, "{name}");
+        assert_eq!(resolve_fragment(name, year).unwrap(), expected, "{name}");
     }
     for name in ["", "Test", "___", "5", "TestElection", "kvraft:Persist"] {
-        assert!(searched(name, None).is_err(), "{name}");
+        assert!(resolve_fragment(name, None).is_err(), "{name}");
     }
 }

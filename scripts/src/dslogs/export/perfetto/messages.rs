@@ -34,7 +34,7 @@ pub(super) struct DebugAnnotation {
     pub(super) name: Option<String>,
 }
 
-pub(super) fn trace(packets: &[TracePacket]) -> Vec<u8> {
+pub(super) fn encode_trace(packets: &[TracePacket]) -> Vec<u8> {
     let mut out = Vec::new();
     for packet in packets {
         bytes::encode(1, &packet.encode(), &mut out);
