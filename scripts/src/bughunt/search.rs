@@ -31,7 +31,7 @@ pub(super) struct FailedRun {
 pub(super) struct ProcessResult {
     /// The first run that has failed.
     pub(super) failed: Option<FailedRun>,
-    cpu: f64,
+    cpu_secs: f64,
     /// The time that counts towards a limit, in seconds.
     used_secs: f64,
 }
@@ -46,7 +46,7 @@ pub(super) struct SearchResult {
     pub(super) unfinished: Vec<FailedRun>,
     /// The number of seeds with which every other test has passed.
     pub(super) seeds: u64,
-    pub(super) cpu: f64,
+    pub(super) cpu_secs: f64,
 }
 
 impl SearchResult {
@@ -109,7 +109,7 @@ impl Search {
                 for result in
                     self.run_all(runner, &mut waiting, round, StopAt::FirstCatch, secs_left)?
                 {
-                    found.cpu += result.cpu;
+                    found.cpu_secs += result.cpu_secs;
                     let Some(mut failed) = result.failed else {
                         used_secs += result.used_secs;
                         continue;
@@ -211,10 +211,10 @@ fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
     let output = logs::read_tail(&outcome.output, MAX_REPORT_BYTES);
     let output = output.with_context(|| error_context("read", &outcome.output))?;
     outcome.remove_output();
-    let cpu = (outcome.exit.user_time + outcome.exit.system_time).as_secs_f64();
+    let cpu_secs = (outcome.exit.user_time + outcome.exit.system_time).as_secs_f64();
     let mut measured = outcome.runs.iter().filter_map(|run| run.metrics.as_ref());
     let is_simulation = measured.any(Metrics::is_simulation);
-    let used_secs = if is_simulation { cpu } else { outcome.exit.wall_time.as_secs_f64() };
+    let used_secs = if is_simulation { cpu_secs } else { outcome.exit.wall_time.as_secs_f64() };
     let failed = outcome.runs.into_iter().find_map(|run| {
         let failure = run.failure?;
         let mut output = String::from_utf8_lossy(&output).into_owned();
@@ -231,7 +231,7 @@ fn run(runner: &Runner, test: &Test, seeds: Seeds) -> Result<ProcessResult> {
             output,
         })
     });
-    unless_interrupted(&runner.stop, Ok(ProcessResult { failed, cpu, used_secs }))
+    unless_interrupted(&runner.stop, Ok(ProcessResult { failed, cpu_secs, used_secs }))
 }
 
 /// Runs a test with one seed, and returns its failure.

@@ -81,7 +81,7 @@ fn abridge_message(message: &str) -> String {
 /// Returns the cells of the course's tests and of the torture tests.
 fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
-        let Verdict { caught, seeds, cpu, unfinished, needs_views } = &verdicts[suite];
+        let Verdict { caught, seeds, cpu_secs, unfinished, needs_views } = &verdicts[suite];
         match caught {
             Some(caught) if caught.is_false_alarm => {
                 format!("false alarm: {} fails without the bug too, seed {seeds}", caught.test)
@@ -90,7 +90,7 @@ fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
                 let causes =
                     String::from_iter(causes.iter().map(|cause| format!(", names {cause}")));
                 let views = if *needs_views { ", only with views" } else { "" };
-                format!("{test}, seed {seeds}, {cpu:.1} s{causes}{views}")
+                format!("{test}, seed {seeds}, {cpu_secs:.1} s{causes}{views}")
             }
             None if !unfinished.is_empty() => {
                 format!("{UNFINISHED_PREFIX}{}", unfinished.join(", "))
@@ -99,7 +99,7 @@ fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
             None => {
                 let result =
                     if *seeds < MIN_SEEDS[suite] { UNDECIDED_PREFIX } else { MISSED_PREFIX };
-                format!("{result}{}, {cpu:.0} s", pluralize(*seeds, "seed"))
+                format!("{result}{}, {cpu_secs:.0} s", pluralize(*seeds, "seed"))
             }
         }
     })
@@ -222,7 +222,7 @@ mod tests {
 
     #[test]
     fn too_few_seeds_are_reported_as_undecided() {
-        let passed = |seeds| Verdict { seeds, cpu: 1.0, ..Verdict::default() };
+        let passed = |seeds| Verdict { seeds, cpu_secs: 1.0, ..Verdict::default() };
         let cells = verdict_cells(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
         let rows = [
