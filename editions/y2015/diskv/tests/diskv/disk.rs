@@ -1,5 +1,7 @@
 //! Simulated disks, which can crash their server in the middle of any write.
 
+mod access_log;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
@@ -8,9 +10,21 @@ use diskv::Disk;
 use labrt::sync::{Mutex, OnceLock};
 use tester::faults::{Machine, Save};
 use tester::for_suites::{Shared, note_interrupted_write};
-use tester::note_detail;
+use tester::{Context, note_detail};
 
-use crate::disk_log::{DiskLog, describe_read};
+use access_log::{DiskLog, DiskLogs, describe_read, describe_restarts};
+
+/// Adds the servers' restarts to the failure report. Each starting server must call the returned
+/// function with its disk.
+pub(crate) fn report_restarts(ctx: &Context) -> impl Fn(&Mounted) + use<> {
+    let logs = Arc::new(Shared::new(DiskLogs::new()));
+    let reported = Arc::clone(&logs);
+    ctx.describe(move || describe_restarts(&reported.get()));
+    move |disk| {
+        let id = labrt::thread::server().expect("a server is starting");
+        logs.with(|logs| logs.entry(id).or_default().push(Arc::clone(&disk.log)));
+    }
+}
 
 /// A disk in memory.
 #[derive(Default)]
@@ -61,7 +75,7 @@ pub(crate) struct Mounted {
     copy: OnceLock<Memory>,
     /// Held during each change, so that nothing follows a torn one.
     changing: Mutex<()>,
-    pub(crate) log: Arc<Shared<DiskLog>>,
+    log: Arc<Shared<DiskLog>>,
 }
 
 impl Mounted {

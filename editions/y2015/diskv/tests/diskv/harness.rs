@@ -33,14 +33,12 @@ use labrt::collections::HashMap;
 use labrt::sync::Mutex;
 use tempfile::TempDir;
 use tester::faults::{CrashPoint, Faults, Machine};
-use tester::for_suites::Shared;
 use tester::kv::Client;
 use tester::sharded::y2015::{Member, Service};
 use tester::sharded::{Gid, gid};
 use tester::{Cluster, Context, Factory, Node, Setup, Watch};
 
-use crate::disk::{Memory, Mounted};
-use crate::disk_log::{DiskLogs, describe_restarts};
+use crate::disk::{Memory, Mounted, report_restarts};
 use crate::starting;
 
 /// Makes the servers of the groups.
@@ -164,15 +162,12 @@ impl Harness {
         let disks = Arc::new(Disks::new(storage));
         let (all, faults) = (Arc::clone(&disks), Faults::new(ctx));
         let test = ctx.clone();
-        let logs = Arc::new(Shared::new(DiskLogs::new()));
-        let reported = Arc::clone(&logs);
-        ctx.describe(move || describe_restarts(&reported.get()));
+        let record_start = report_restarts(ctx);
         let make_server = move |setup: Setup, member: Member| {
             let machine = faults.booting().expect("the server has a machine");
             machine.crash_at(all.crash_point.lock().take());
             let disk = Mounted::new(machine, all.of(member.gid, setup.me));
-            let id = labrt::thread::server().expect("a server is starting");
-            logs.with(|logs| logs.entry(id).or_default().push(Arc::clone(&disk.log)));
+            record_start(&disk);
             let extra = (member, Arc::clone(&disk) as _);
             let server = if setup.incarnation == 1 {
                 make.make(setup, extra)

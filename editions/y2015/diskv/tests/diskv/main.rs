@@ -17,7 +17,6 @@
 mod crashes;
 mod directories;
 mod disk;
-mod disk_log;
 mod harness;
 mod load;
 mod lost_disks;

@@ -10,20 +10,20 @@ const MAX_LISTED: usize = 3;
 
 /// What one incarnation of a server has done with its disk. Times are in seconds.
 #[derive(Clone, Default)]
-pub(crate) struct DiskLog {
-    pub(crate) started: f64,
-    pub(crate) was_empty: bool,
-    pub(crate) has_written: bool,
+pub(super) struct DiskLog {
+    pub(super) started: f64,
+    pub(super) was_empty: bool,
+    pub(super) has_written: bool,
     /// The file and the description of the write that the crash has interrupted.
-    pub(crate) interrupted: Option<(String, String)>,
+    pub(super) interrupted: Option<(String, String)>,
     /// The size of each file at its first read, or `None` if it was missing.
-    pub(crate) reads: BTreeMap<String, Option<usize>>,
+    pub(super) reads: BTreeMap<String, Option<usize>>,
 }
 
 /// For each server id, the logs of its incarnations.
-pub(crate) type DiskLogs = BTreeMap<usize, Vec<Arc<Shared<DiskLog>>>>;
+pub(super) type DiskLogs = BTreeMap<usize, Vec<Arc<Shared<DiskLog>>>>;
 
-pub(crate) fn describe_read(file: &str, size: Option<usize>) -> String {
+pub(super) fn describe_read(file: &str, size: Option<usize>) -> String {
     match size {
         Some(size) => format!("reads {size} bytes from {file}"),
         None => format!("does not find {file}"),
@@ -31,7 +31,7 @@ pub(crate) fn describe_read(file: &str, size: Option<usize>) -> String {
 }
 
 /// Describes the restarts before a server's first write, and after its last interrupted write.
-pub(crate) fn describe_restarts(logs: &DiskLogs) -> String {
+pub(super) fn describe_restarts(logs: &DiskLogs) -> String {
     let mut unwritten = Vec::new();
     let mut interrupted = Vec::new();
     for (id, logs) in logs {
