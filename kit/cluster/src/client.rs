@@ -144,14 +144,14 @@ impl NodeLink {
         }
         let size = bytes.len();
         drop(bytes);
-        call.argument = Body::Pieces { number: *number, size };
+        call.argument = Body::Chunked { number: *number, size };
         self.rpc(timeout * size.div_ceil(CHUNK_SIZE) as u32, |node| node.call(&call)).ok()
     }
 
     pub(crate) fn fetch_reply(&self, reply: Body, timeout: Duration) -> Option<Vec<u8>> {
         match reply {
             Body::Whole(bytes) => Some(bytes.into()),
-            Body::Pieces { number, size } => {
+            Body::Chunked { number, size } => {
                 let mut bytes = Vec::new();
                 while bytes.len() < size {
                     let chunk =
@@ -343,11 +343,11 @@ impl Transport for NodeTransport {
             Some((node, Answer::Reply(from, body))) if self.caller.accept_reply(from) => {
                 self.caller.links[node].fetch_reply(body, timeout)
             }
-            Some((node, Answer::Stranger)) => {
+            Some((node, Answer::RosterMismatch)) => {
                 self.caller.sync_roster(node, cap(timeout));
                 None
             }
-            Some((_, Answer::Mistake(text))) => return Err(CallError::Remote { text }),
+            Some((_, Answer::CallerError(text))) => return Err(CallError::Remote { text }),
             Some((_, Answer::Reply(..) | Answer::Lost)) | None => None,
         };
         if reply.is_none() {

@@ -155,7 +155,7 @@ impl Connection {
         let node = &self.node;
         let peer = match from {
             Sender::Node(credentials) if !node.identity.admits(credentials) => {
-                return Some(Answer::Stranger);
+                return Some(Answer::RosterMismatch);
             }
             Sender::Node(credentials) => Some(credentials.node),
             Sender::Clerk(Some(referrer)) if !node.identity.knows_boot(referrer) => return None,
@@ -165,15 +165,15 @@ impl Connection {
             || peer.is_some_and(|peer| separates(&node.partition_side.read(), peer, node.number));
         let size = match &argument {
             Body::Whole(bytes) => bytes.len(),
-            Body::Pieces { size, .. } => *size,
+            Body::Chunked { size, .. } => *size,
         };
         if from.exceeds_limit(size) {
             let error = CallError::TooLong { bytes: size, limit: MAX_REQUEST_BYTES };
-            return Some(Answer::Mistake(error.to_string()));
+            return Some(Answer::CallerError(error.to_string()));
         }
         let argument = match argument {
             Body::Whole(bytes) => bytes.into(),
-            Body::Pieces { number, size } => {
+            Body::Chunked { number, size } => {
                 let (found, bytes) = std::mem::take(&mut self.transfers.lock().request);
                 // The first chunks are missing if the caller has reconnected meanwhile.
                 (found == number && bytes.len() == size).then_some(bytes)?
@@ -182,7 +182,7 @@ impl Connection {
         let server = node.server.read().clone().filter(|_| !is_cut_off())?;
         let reply = match server.services.answer(&method, Payload::from_wire(argument)) {
             Ok(reply) => Bytes::from(reply.into_bytes()),
-            Err(error) => return Some(Answer::Mistake(error.to_string())),
+            Err(error) => return Some(Answer::CallerError(error.to_string())),
         };
         // Read the credentials first, so that the sync covers the roster in them.
         let credentials = node.identity.credentials();
@@ -202,7 +202,7 @@ impl Connection {
         if transfers.replies.len() > MAX_CHUNKED_REPLIES {
             transfers.replies.pop_first();
         }
-        Body::Pieces { number, size }
+        Body::Chunked { number, size }
     }
 }
 

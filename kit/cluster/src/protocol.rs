@@ -76,9 +76,9 @@ pub(crate) enum Answer {
     /// The request or the reply was dropped, for example by a partition.
     Lost,
     /// The request was dropped, because the two nodes have different rosters.
-    Stranger,
+    RosterMismatch,
     /// A programming error in the caller, with its message.
-    Mistake(String),
+    CallerError(String),
 }
 
 /// An encoded argument or reply.
@@ -86,7 +86,7 @@ pub(crate) enum Answer {
 pub(crate) enum Body {
     Whole(Bytes),
     /// A chunked message, which the caller has pushed or must pull.
-    Pieces {
+    Chunked {
         number: u64,
         size: usize,
     },

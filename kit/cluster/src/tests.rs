@@ -163,7 +163,7 @@ fn a_node_answers_only_its_own_cluster() {
     let own = identity.credentials();
     let foreign = Credentials { node: 0, start: own.start ^ 2, roster: own.roster ^ 2 };
     let answer = raw_call(&layout, Sender::Node(foreign), Body::Whole(Bytes::new()));
-    assert!(matches!(answer, Answer::Stranger), "{answer:?}");
+    assert!(matches!(answer, Answer::RosterMismatch), "{answer:?}");
     let answer = raw_call(&layout, Sender::Clerk(Some(foreign)), Body::Whole(Bytes::new()));
     assert!(matches!(answer, Answer::Lost), "{answer:?}");
 }
@@ -202,8 +202,10 @@ fn client_and_node_reject_an_oversized_clerk_request() {
     let folder = tempfile::tempdir().unwrap();
     let (_serving, layout, _) = echo_node(&folder);
     let long = Bytes::from(vec![0; 2_000_000]);
-    for body in [Body::Whole(long.clone()), Body::Pieces { number: 1, size: long.len() }] {
-        let Answer::Mistake(text) = raw_call(&layout, Sender::Clerk(None), body) else { panic!() };
+    for body in [Body::Whole(long.clone()), Body::Chunked { number: 1, size: long.len() }] {
+        let Answer::CallerError(text) = raw_call(&layout, Sender::Clerk(None), body) else {
+            panic!()
+        };
         assert_eq!(text, "a request of 2000000 bytes is longer than the limit of 1638400");
     }
     let clerk = EchoClient::new(Caller::for_clerk(&layout).client_end(0));

@@ -69,9 +69,9 @@ fn split_entry(item: &str) -> Option<(&str, &str)> {
 
 /// Splits `a=1 b=[2, 3]`.
 fn split_pairs(text: &str) -> Vec<(&str, &str)> {
-    let is_in_name = |c: char| c.is_alphanumeric() || c == '_';
+    let is_identifier_char = |c: char| c.is_alphanumeric() || c == '_';
     let signs = top_level_bytes(text).filter(|&(_, byte)| byte == b'=');
-    let names = signs.map(|(at, _)| (text[..at].trim_end_matches(is_in_name).len(), at));
+    let names = signs.map(|(at, _)| (text[..at].trim_end_matches(is_identifier_char).len(), at));
     let names = Vec::from_iter(names.filter(|(begin, sign)| begin < sign));
     let ends = names.iter().skip(1).map(|&(begin, _)| begin).chain([text.len()]);
     let pair = |(&(begin, sign), end): (&(usize, usize), usize)| {

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 /// The variable with which `lab grep` names a file for the [`Matches`], as JSON.
-pub const FILE: &str = "TESTER_MATCHES";
+pub const PATH_VAR: &str = "TESTER_MATCHES";
 
 /// The lines of a result, in the order in which they are printed.
 #[derive(Debug, Default, Deserialize, Serialize)]

@@ -68,7 +68,7 @@ pub(crate) fn is_previous_config(name: &str) -> bool {
 }
 
 pub(crate) fn mentions_shard(name: &str) -> bool {
-    record::words::contains(name, "shard")
+    record::payload_text::contains(name, "shard")
 }
 
 /// Returns whether the path of a change leads into the item of a shard.

@@ -2,9 +2,9 @@
 
 use printing::without_middle;
 use record::debug::{self, Group, Item, Part, Shape, string_at};
-use record::words::KNOWN_BY;
-pub(crate) use record::words::is_in_name;
-pub use record::words::{message, plain, plain_field};
+use record::payload_text::SHOWN_DIGITS;
+pub(crate) use record::payload_text::is_identifier_char;
+pub use record::payload_text::{message, plain, plain_field};
 
 use crate::heuristics;
 
@@ -33,10 +33,10 @@ pub(crate) fn strings(mut text: &str) -> impl Iterator<Item = &str> {
 pub(crate) fn keys(text: &str) -> impl Iterator<Item = &str> {
     // In raw bytes, the next string's length prefix may look like punctuation.
     let parts = strings(text).filter(|string| string.contains('·')).flat_map(|it| it.split('·'));
-    let parts = parts.map(|part| part.strip_suffix(|c| !is_in_name(c)).unwrap_or(part));
+    let parts = parts.map(|part| part.strip_suffix(|c| !is_identifier_char(c)).unwrap_or(part));
     let entries =
         text.match_indices('=').filter(|(at, _)| text[at + 1..].starts_with(['"', '[', '{']));
-    let names = entries.filter_map(|(at, _)| text[..at].rsplit(|c| !is_in_name(c)).next());
+    let names = entries.filter_map(|(at, _)| text[..at].rsplit(|c| !is_identifier_char(c)).next());
     strings(text).chain(parts).chain(names.filter(|name| !name.is_empty()))
 }
 
@@ -48,7 +48,7 @@ pub(crate) fn has_key(text: &str, key: &str) -> bool {
 /// and numbers with the name of their field.
 pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     let mut all = Vec::new();
-    while let Some(at) = text.find(|c| c == '"' || c == '…' || is_in_name(c)) {
+    while let Some(at) = text.find(|c| c == '"' || c == '…' || is_identifier_char(c)) {
         text = &text[at..];
         if let Some(string) = string_at(text) {
             all.extend(string[1..string.len() - 1].split('·').filter(|part| !part.is_empty()));
@@ -56,7 +56,7 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
             continue;
         }
         let first = text.chars().next().map_or(0, char::len_utf8);
-        let length = |text: &str| text.find(|c| !is_in_name(c)).unwrap_or(text.len());
+        let length = |text: &str| text.find(|c| !is_identifier_char(c)).unwrap_or(text.len());
         let (word, rest) = text.split_at(first + length(&text[first..]));
         let is_number = |word: &str| word.ends_with(|c: char| c.is_ascii_digit());
         match rest.strip_prefix('=').map(|value| &value[..length(value)]) {
@@ -133,7 +133,7 @@ impl Abbreviator<'_> {
         let has_fields = group.brackets[0] == "{" && items.len() <= 8 && items[0].contains('=');
         let is_long = group.shape == Shape::List && !has_fields && last > first + 1;
         // Never truncate a shard-to-group assignment.
-        let is_small = |item: &String| item.trim().trim_start_matches('…').len() <= KNOWN_BY;
+        let is_small = |item: &String| item.trim().trim_start_matches('…').len() <= SHOWN_DIGITS;
         let shards = *heuristics::SHARD_COUNTS.end();
         let is_few = items.len() <= shards && self.budget > shards && items.iter().all(is_small);
         let is_long = is_long && !is_few && group.text.len() > SHORT_LIST_LEN.min(2 * self.budget);

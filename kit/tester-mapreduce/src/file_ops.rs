@@ -15,9 +15,9 @@ use labrt::thread;
 use labrt::time::Duration;
 use tester::programs::Shared;
 
+use crate::concurrent_attempts::{StallPoint, StallSchedule};
 use crate::env::LONGEST;
 use crate::journal::{File, Step, Verb, What, Who};
-use crate::overlap::{StallPoint, StallSchedule};
 use crate::plan::FileMode;
 use crate::process::{Machine, Program};
 

@@ -10,11 +10,13 @@
 //! | `job`, `process` | starts and ends the simulated processes |
 //! | `connection`, `file_ops`, `recording_app`, `env` | their calls, file operations and application, with faults |
 //! | `checks`, `outputs`, `reference` | the verdict |
-//! | `races`, `publishing`, `overlap`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes and stalls of a writer |
+//! | `races`, `publishing`, `concurrent_attempts`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes and stalls of a writer |
 //! | `journal` | the events of a job; each is also a step of the run's trace |
 //! | `tasks`, `diagnosis`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
 
 mod checks;
+#[doc(hidden)]
+pub mod concurrent_attempts;
 mod connection;
 #[doc(hidden)]
 pub mod deprecated;
@@ -27,8 +29,6 @@ mod job;
 pub mod journal;
 #[doc(hidden)]
 pub mod outputs;
-#[doc(hidden)]
-pub mod overlap;
 mod plan;
 mod process;
 #[doc(hidden)]

@@ -116,7 +116,7 @@ fn call_all(world: &mut World, node: usize, peers: Range<usize>) {
 }
 
 #[test]
-fn no_walk_loses_a_write() {
+fn random_disk_faults_lose_no_write() {
     let seeds = SEEDS * std::env::var("LAB_RUNS").map_or(1, |runs| runs.parse().unwrap());
     for size in [3, 5] {
         for faults in [Faults::Replacements, Faults::Restores, Faults::Recoveries, Faults::All] {

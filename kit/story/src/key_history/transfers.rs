@@ -205,7 +205,7 @@ fn fields(step: &Step) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     for (at, field) in debug::split(tuple.unwrap_or(&step.text)).into_iter().enumerate() {
         all.push(match field.trim().split_once('=') {
-            Some((name, value)) if name.chars().all(payload::is_in_name) => {
+            Some((name, value)) if name.chars().all(payload::is_identifier_char) => {
                 (name.to_owned(), value)
             }
             _ => (at.to_string(), field.trim()),

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
+use record::payload_text::fields;
 use record::progress::Messages;
-use record::words::fields;
 
 use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
 use crate::layout::collapse;

@@ -208,6 +208,8 @@ fn variant_name(item: &str) -> &str {
     let code = item.split('"').next().unwrap_or_default();
     let mut names = code.split([',', ':', '}']).map(str::trim);
     let is_name = |word: &&str| word.starts_with(char::is_uppercase) && *word != "None";
-    let plain = names.find(|word| is_name(word) && word.chars().all(payload::is_in_name));
-    plain.or_else(|| code.split(|c| !payload::is_in_name(c)).find(is_name)).unwrap_or_default()
+    let plain = names.find(|word| is_name(word) && word.chars().all(payload::is_identifier_char));
+    plain
+        .or_else(|| code.split(|c| !payload::is_identifier_char(c)).find(is_name))
+        .unwrap_or_default()
 }

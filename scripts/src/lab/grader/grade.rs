@@ -189,8 +189,10 @@ impl<'a> Grader<'a> {
                 stop.end_batch();
             });
         }
-        let limits =
-            Limits { memory: host.memory.unwrap_or(session::LIMITS.memory), ..session::LIMITS };
+        let limits = Limits {
+            memory: host.memory.unwrap_or(session::RUN_LIMITS.memory),
+            ..session::RUN_LIMITS
+        };
         let mut sandbox = Sandbox::new(limits, host.user_id);
         sandbox.hidden_folder = Some(kit.to_owned());
         match sandbox.enable_isolation() {

@@ -17,7 +17,7 @@ use crate::lab::handin::submit;
 
 /// What identifies a student. Two students with a common key are the same.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Key {
+enum StudentKey {
     Upload(String),
     Name(String),
     /// An id with the name, because students mistype ids and share placeholders.
@@ -35,27 +35,27 @@ enum Key {
     ManualPair(usize),
 }
 
-impl Key {
+impl StudentKey {
     fn is_person(&self) -> bool {
-        !matches!(self, Key::Upload(_) | Key::ManualPair(_))
+        !matches!(self, StudentKey::Upload(_) | StudentKey::ManualPair(_))
     }
 }
 
 /// Who has made an upload, and when.
 struct OwnerClaim {
     /// The keys of each student. The last one is the widest.
-    students: Vec<Vec<Key>>,
-    order: Order,
+    students: Vec<Vec<StudentKey>>,
+    order: UploadOrder,
     /// The last Gradescope export that has the upload.
     export: Option<usize>,
     is_late: bool,
 }
 
 /// An upload's export index and its sequence number on the platform.
-type Position = Option<(Option<usize>, u64)>;
+type UploadPosition = Option<(Option<usize>, u64)>;
 
 /// An upload's position, then its depth in a chain of `--same` pairs.
-type Order = (Position, usize);
+type UploadOrder = (UploadPosition, usize);
 
 /// Returns, for each student of each upload, the index of the upload that supersedes it. Only a
 /// grade or a newer export replaces a result. Where no order is known, the last upload counts.
@@ -79,7 +79,7 @@ pub(super) fn superseded_by(uploads: &[Upload], class: &Results) -> Vec<Vec<Opti
                 let best = latest.entry(key).or_insert(rank(at));
                 *best = rank(at).max(*best);
                 if claim.is_late
-                    && let Key::Attachment(row, _) = key
+                    && let StudentKey::Attachment(row, _) = key
                 {
                     let best = late.entry(*row).or_insert(rank(at));
                     *best = rank(at).max(*best);
@@ -89,7 +89,7 @@ pub(super) fn superseded_by(uploads: &[Upload], class: &Results) -> Vec<Vec<Opti
     }
     let mut successors = Vec::new();
     for (at, claim) in claims.iter().enumerate() {
-        let successor_of = |keys: &Vec<Key>| {
+        let successor_of = |keys: &Vec<StudentKey>| {
             let mut best = rank(at);
             for (key, other) in keys.iter().filter_map(|key| latest.get_key_value(key)) {
                 // Two entries of one export are two submissions, whatever they share.
@@ -101,7 +101,7 @@ pub(super) fn superseded_by(uploads: &[Upload], class: &Results) -> Vec<Vec<Opti
             }
             for key in keys {
                 if !claim.is_late
-                    && let Key::Attachment(row, _) = key
+                    && let StudentKey::Attachment(row, _) = key
                 {
                     best = best.max(*late.get(row).unwrap_or(&best));
                 }
@@ -155,7 +155,7 @@ pub(super) fn find_unordered_uploads<'a>(
 
 /// Returns each number that is in the names of several students, with an upload of each one.
 pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String, Vec<String>)> {
-    let mut numbers: BTreeMap<String, BTreeMap<Key, String>> = BTreeMap::new();
+    let mut numbers: BTreeMap<String, BTreeMap<StudentKey, String>> = BTreeMap::new();
     let successors = superseded_by(uploads, class);
     for (at, (upload, mut claim)) in uploads.iter().zip(owner_claims(uploads, class)).enumerate() {
         if successors[at].contains(&None)
@@ -169,8 +169,11 @@ pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String,
     for (Upload { name, students, .. }, successors) in uploads.iter().zip(successors) {
         if let Some((Platform::Gradescope, _)) = downloads::platform_and_owner(name, students) {
             for (student, _) in students.iter().zip(successors).filter(|it| it.1.is_none()) {
-                if let Some(Key::Id(id, _)) = student_keys(student).into_iter().next() {
-                    numbers.entry(id).or_default().insert(Key::Upload(name.clone()), name.clone());
+                if let Some(StudentKey::Id(id, _)) = student_keys(student).into_iter().next() {
+                    numbers
+                        .entry(id)
+                        .or_default()
+                        .insert(StudentKey::Upload(name.clone()), name.clone());
                 }
             }
         }
@@ -203,7 +206,7 @@ pub(super) fn join_exports(mut files: Vec<&[Export]>) -> Result<Vec<Export>> {
 }
 
 /// Returns each student's submission in the last export that has the student.
-fn active_submissions(exports: &[Export]) -> BTreeMap<Key, &str> {
+fn active_submissions(exports: &[Export]) -> BTreeMap<StudentKey, &str> {
     let mut active = BTreeMap::new();
     for (name, team) in exports.iter().flat_map(|export| &export.submissions) {
         active.extend(team.iter().flat_map(student_keys).map(|key| (key, &**name)));
@@ -212,7 +215,7 @@ fn active_submissions(exports: &[Export]) -> BTreeMap<Key, &str> {
 }
 
 /// Returns the keys of each student of each upload.
-fn owner_keys(uploads: &[Upload], class: &Results) -> Vec<Vec<Vec<Key>>> {
+fn owner_keys(uploads: &[Upload], class: &Results) -> Vec<Vec<Vec<StudentKey>>> {
     if let Some(gradebook) = &class.gradebook {
         let owners = gradebook.roster.owners(uploads).into_iter().zip(uploads);
         return owners
@@ -229,13 +232,15 @@ fn owner_keys(uploads: &[Upload], class: &Results) -> Vec<Vec<Vec<Key>>> {
     uploads.iter().map(guess).collect()
 }
 
-fn roster_keys(owner: &Owner, name: &str) -> Vec<Key> {
+fn roster_keys(owner: &Owner, name: &str) -> Vec<StudentKey> {
     match (owner, CanvasFile::parse(name)) {
         (Owner::Student(row, Some(Platform::Canvas)), Some(file)) => {
-            vec![Key::Attachment(*row, file.base_title())]
+            vec![StudentKey::Attachment(*row, file.base_title())]
         }
-        (Owner::Student(row, Some(platform)), _) => vec![Key::Row(*row, *platform)],
-        (Owner::Team(rows, Some(_)), _) => Vec::from_iter(rows.first().copied().map(Key::Team)),
+        (Owner::Student(row, Some(platform)), _) => vec![StudentKey::Row(*row, *platform)],
+        (Owner::Team(rows, Some(_)), _) => {
+            Vec::from_iter(rows.first().copied().map(StudentKey::Team))
+        }
         _ => Vec::new(),
     }
 }
@@ -247,7 +252,7 @@ fn owner_claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
     let mut claims = Vec::new();
     for (Upload { name, .. }, mut students) in uploads.iter().zip(owner_keys(uploads, class)) {
         for keys in &mut students {
-            keys.insert(0, Key::Upload(name.clone()));
+            keys.insert(0, StudentKey::Upload(name.clone()));
         }
         let order = orders.get(&**name).copied().unwrap_or((position(name), 0));
         let is_late = CanvasFile::parse(name).is_some_and(|file| file.is_late);
@@ -259,11 +264,11 @@ fn owner_claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
         let mut joined = [earlier, later].map(|at| claims[at].students.concat()).concat();
         if have_different_titles(pair) {
             // The pair says nothing about the attachments of a later attempt.
-            joined.retain(|key| matches!(key, Key::Upload(_)));
+            joined.retain(|key| matches!(key, StudentKey::Upload(_)));
         }
         for keys in claims.iter_mut().flat_map(|claim| &mut claim.students) {
             if keys.iter().any(|key| joined.contains(key)) {
-                keys.push(Key::ManualPair(index));
+                keys.push(StudentKey::ManualPair(index));
             }
         }
     }
@@ -277,7 +282,10 @@ fn have_different_titles(pair: &[String; 2]) -> bool {
 }
 
 /// Puts the second upload of each pair after the first, unless the platform orders them.
-fn order_pairs(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTreeMap<&str, Order> {
+fn order_pairs(
+    same: &[[String; 2]],
+    position: impl Fn(&str) -> UploadPosition,
+) -> BTreeMap<&str, UploadOrder> {
     let names = same.iter().flatten();
     let mut orders = BTreeMap::from_iter(names.map(|it| (&**it, (position(it), 0))));
     let mut manual_pairs = Vec::from_iter(same);
@@ -297,13 +305,13 @@ fn order_pairs(same: &[[String; 2]], position: impl Fn(&str) -> Position) -> BTr
 
 /// Uses the name only as a last resort, because names change and collide. Ignores placeholder ids
 /// such as `0` and `none`, which students type in themselves.
-fn student_keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
+fn student_keys(Student { name, id, email, .. }: &Student) -> Vec<StudentKey> {
     let id = id.as_ref().filter(|id| id.contains(|digit| matches!(digit, '1'..='9')));
     let email = email.as_ref().filter(|email| !email.is_empty());
-    let mut keys = Vec::from_iter(id.map(|id| Key::Id(id.to_lowercase(), name.clone())));
-    keys.extend(email.map(|email| Key::Email(email.to_lowercase())));
+    let mut keys = Vec::from_iter(id.map(|id| StudentKey::Id(id.to_lowercase(), name.clone())));
+    keys.extend(email.map(|email| StudentKey::Email(email.to_lowercase())));
     if keys.is_empty() {
-        keys.extend(name.clone().map(Key::Name));
+        keys.extend(name.clone().map(StudentKey::Name));
     }
     keys
 }
@@ -311,7 +319,7 @@ fn student_keys(Student { name, id, email, .. }: &Student) -> Vec<Key> {
 /// Names such as `lab2_20261031_0912_ann` and `cs_6824_1001_lab2` have Canvas's form too, with the
 /// student in the place of the file's title or number. So the titles must agree, and each further
 /// upload needs a mark that Canvas writes: `LATE`, or the number of a copy.
-fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
+fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, StudentKey> {
     let mut groups: BTreeMap<Student, BTreeMap<&str, CanvasFile>> = BTreeMap::new();
     for Upload { name, .. } in uploads {
         if let Some(file) = CanvasFile::parse(name) {
@@ -327,7 +335,7 @@ fn canvas_keys(uploads: &[Upload]) -> BTreeMap<&str, Key> {
         let titles = BTreeSet::from_iter(files.values().map(|file| &*file.title));
         for (name, file) in files {
             let title = original_title(&file.title, &titles);
-            keys.insert(*name, Key::Canvas(student.clone(), title.to_owned()));
+            keys.insert(*name, StudentKey::Canvas(student.clone(), title.to_owned()));
         }
     }
     keys

@@ -25,7 +25,7 @@ use crate::runner::{
 };
 
 /// The resource limits of a simulated run.
-pub(super) const LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
+pub(super) const RUN_LIMITS: Limits = Limits { cpu: 20, memory: 1 << 10, files: 64, processes: 64 };
 
 /// The CPU seconds of a run in real time. Clients work as fast as they can there, on all cores.
 const REAL_TIME_CPU_SECS: u64 = 600;
@@ -212,7 +212,7 @@ impl<'a> Session<'a> {
             run.failure.as_mut().filter(|_| graded.tally.failures.len() < MAX_STORED_FAILURES)
         {
             if failure.message.contains("No space left on device") {
-                let limit = format!("the limit for files is {} MiB: ", LIMITS.files);
+                let limit = format!("the limit for files is {} MiB: ", RUN_LIMITS.files);
                 failure.message.insert_str(0, &limit);
             }
             let command =

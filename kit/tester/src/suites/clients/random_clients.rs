@@ -22,7 +22,7 @@ const CLIENT_THREADS: usize = 4;
 const CLERKS_PER_THREAD: usize = 2;
 
 /// The average pause between two calls.
-const PAUSE_US: u64 = 10_000;
+const MEAN_PAUSE_MICROS: u64 = 10_000;
 
 const IDLE_SECS: u64 = 7;
 
@@ -174,8 +174,12 @@ impl LoadProfile {
     }
 
     fn pause(self) {
-        let phase = time::peek().as_micros() as u64 % PAUSE_US;
-        let pause = if self.lockstep { PAUSE_US - phase } else { labrt::rng().below(2 * PAUSE_US) };
+        let phase = time::peek().as_micros() as u64 % MEAN_PAUSE_MICROS;
+        let pause = if self.lockstep {
+            MEAN_PAUSE_MICROS - phase
+        } else {
+            labrt::rng().below(2 * MEAN_PAUSE_MICROS)
+        };
         sleep(Duration::from_micros(pause));
         if self.goes_idle && time::peek().as_secs() / IDLE_SECS % 2 == 1 {
             sleep(Duration::from_secs(IDLE_SECS - time::peek().as_secs() % IDLE_SECS));

@@ -9,7 +9,7 @@ use crate::debug::{split, string_at};
 const MIN_RANDOM_DIGITS: usize = 12;
 
 /// The number of trailing digits shown for a random number.
-pub const KNOWN_BY: usize = 5;
+pub const SHOWN_DIGITS: usize = 5;
 
 /// The keys of a map look like fields, and there may be any number of them.
 const MAX_FIELDS: usize = 24;
@@ -77,7 +77,11 @@ fn short_number(digits: &str) -> String {
         return "u64::MAX".to_owned();
     }
     let is_random = digits.len() >= MIN_RANDOM_DIGITS;
-    if is_random { format!("…{}", &digits[digits.len() - KNOWN_BY..]) } else { digits.to_owned() }
+    if is_random {
+        format!("…{}", &digits[digits.len() - SHOWN_DIGITS..])
+    } else {
+        digits.to_owned()
+    }
 }
 
 /// Writes the contents of a string. Raft's tests make their commands of numbers.
@@ -124,7 +128,7 @@ fn format_byte_list(before: &str, text: &str) -> Option<(usize, String)> {
     let numbers = text[1..end].split_terminator(',').map(|number| number.trim().parse().ok());
     let bytes: Vec<u8> = numbers.collect::<Option<_>>()?;
     let before = before.trim_end_matches("Some(").trim_end_matches([' ', ':', '=', '"']);
-    let name = before.rsplit(|c| !is_in_name(c)).next()?;
+    let name = before.rsplit(|c| !is_identifier_char(c)).next()?;
     let is_raw =
         bytes.len() >= MIN_RAW_BYTES && (is_bytes_field(name) || has_encoded_string(&bytes));
     let length = end + usize::from(text[end..].starts_with(']'));
@@ -158,7 +162,12 @@ pub fn message(json: &str) -> String {
             b"," => ", ",
             b":" => "=",
             // The key of a map keeps its quotes, unless it looks like the name of a field.
-            _ if json.starts_with(':') && name.len() > 1 && name.chars().all(is_in_name) => name,
+            _ if json.starts_with(':')
+                && name.len() > 1
+                && name.chars().all(is_identifier_char) =>
+            {
+                name
+            }
             _ => token,
         };
     }
@@ -166,7 +175,7 @@ pub fn message(json: &str) -> String {
 }
 
 /// Returns whether a name may have this character.
-pub fn is_in_name(c: char) -> bool {
+pub fn is_identifier_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
@@ -201,7 +210,7 @@ fn split_named_items(text: &str) -> Option<Vec<(&str, &str)>> {
     for item in split(text) {
         let (name, value) = item.trim().split_once('=')?;
         let name = name.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(name);
-        if !name.starts_with(char::is_alphabetic) || !name.chars().all(is_in_name) {
+        if !name.starts_with(char::is_alphabetic) || !name.chars().all(is_identifier_char) {
             return None;
         }
         pairs.push((name, value));
