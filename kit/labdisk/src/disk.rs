@@ -10,8 +10,8 @@ use labrt::storage::{Change, Persister, SaveObserver};
 use labrt::sync::{Condvar, Mutex, MutexGuard};
 
 use crate::error::DiskError;
-use crate::folder::Folder;
 use crate::journal;
+use crate::journal_dir::JournalDir;
 use crate::record::{Baseline, Image, take_bytes};
 
 /// The durable storage of one server. See the [crate documentation](crate).
@@ -33,7 +33,7 @@ struct State {
     last_dirty_batch: u64,
     last_synced_batch: u64,
     /// `None` while a thread writes the batch `synced + 1`.
-    folder: Option<Folder>,
+    folder: Option<JournalDir>,
     /// The stamp that the next batch writes, if it has changed.
     new_stamp: Option<String>,
     /// A failed sync may have made the OS drop the data, so all later syncs fail too.
@@ -75,7 +75,7 @@ impl Disk {
         owner: &str,
         stamp: impl FnOnce(Option<&str>) -> Result<String, E>,
     ) -> Result<(Arc<Disk>, Persister), E> {
-        let mut folder = Folder::lock(folder, owner)?;
+        let mut folder = JournalDir::lock(folder, owner)?;
         let (old_stamp, image) = folder.read()?.unzip();
         let image = image.unwrap_or_default();
         folder.init_journal(stamp(old_stamp.as_deref())?, &image)?;
@@ -137,7 +137,7 @@ impl Disk {
     /// leaves its journal as it is.
     #[doc(hidden)]
     pub fn export_folder(folder: &Path, owner: &str) -> Result<(String, Bytes), DiskError> {
-        let found = Folder::lock(folder, owner)?.read()?;
+        let found = JournalDir::lock(folder, owner)?.read()?;
         let (stamp, image) = found.ok_or_else(|| DiskError::new(folder, "has no journal"))?;
         let mut record = image.record_since(&Baseline::default());
         Ok((stamp, record.copy_to_bytes(record.remaining())))
@@ -161,7 +161,7 @@ impl Disk {
         let mut image = Image::default();
         let applied = take_bytes(&mut state).and_then(|record| image.apply(record));
         applied.ok_or_else(|| DiskError::new(folder, "cannot take a malformed state"))?;
-        let mut folder = Folder::lock(folder, owner)?;
+        let mut folder = JournalDir::lock(folder, owner)?;
         folder.archive_journal()?;
         folder.init_journal(stamp, &image)
     }
@@ -189,7 +189,7 @@ impl Disk {
     }
 
     /// Writes all saves so far as one record. Other threads can save meanwhile.
-    fn write_batch(&self, state: &mut MutexGuard<'_, State>, mut folder: Folder) {
+    fn write_batch(&self, state: &mut MutexGuard<'_, State>, mut folder: JournalDir) {
         let mut record = state.image.record_since(&state.baseline);
         let fits = folder.has_room(&record) && state.new_stamp.is_none();
         if let Some(stamp) = state.new_stamp.take() {

@@ -44,8 +44,8 @@
 mod disk;
 mod error;
 mod files;
-mod folder;
 mod journal;
+mod journal_dir;
 mod platform;
 mod record;
 #[cfg(test)]

@@ -24,7 +24,7 @@ pub enum Question {
     Draw {
         /// The seed of the lines and of the run.
         seed: u64,
-        /// The commands of the parts that are not written.
+        /// The commands that need an unimplemented part of the lab.
         without: Vec<String>,
     },
     /// Plays these lines.
@@ -52,7 +52,7 @@ pub enum Answer {
     Servers(usize),
     /// This line begins.
     Line(Line),
-    /// The run is over. Its last line is to blame.
+    /// The run has ended, because of its last command.
     End(End),
     /// The words that can continue a line.
     Words(Vec<String>),

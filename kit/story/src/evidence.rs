@@ -27,7 +27,7 @@ pub(crate) struct Evidence {
     pub(crate) scores: Vec<Candidate>,
     /// The values involved in the failure. Abbreviated messages keep them.
     pub(crate) values: Vec<String>,
-    /// The calls that are printed with all their contents: a wrong reply, and the requests behind it.
+    /// The calls that are printed in full: a wrong reply, and the requests behind it.
     pub(crate) shown_in_full: Vec<usize>,
     /// Whether the scored steps are the whole summary, so that their causes are not followed.
     pub(crate) skips_causes: bool,

@@ -1,5 +1,5 @@
-//! Records a MapReduce job's file operations. With [`FileMode::FileFaults`], each operation also takes
-//! virtual time, and a worker may stall or crash there.
+//! Records a MapReduce job's file operations. With [`FileMode::FileFaults`], each operation also
+//! takes virtual time, and a worker may stall or crash there.
 //!
 //! `glibc.rs` intercepts the operations by replacing C library functions. So `File` remains std's
 //! type, and other crates' file operations are recorded too.

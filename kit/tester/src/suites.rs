@@ -1,4 +1,4 @@
-//! Workloads and checks that similar labs share. The rest of the tester is lab-independent.
+//! Workloads and checks that similar labs share.
 //!
 //! | file | contents |
 //! |---|---|

@@ -12,7 +12,7 @@ use super::trials::{FailedRun, NO_TIME_LIMIT, Trial, Trials};
 use crate::runner::workspace::Test;
 
 /// One in this many trials uses a different test of the lab.
-const OTHER_TEST_ODDS: u64 = 4;
+const OTHER_TEST_ONE_IN: u64 = 4;
 
 /// Mutation trials get this many times as much time as trials with different limits.
 const MUTATION_TIME_RATIO: u64 = 2;
@@ -32,7 +32,7 @@ const PROBABILITY_SAMPLE_POINTS: u32 = 8;
 /// The bisection stops at an interval of this length.
 pub(super) const BISECT_RESOLUTION: Duration = Duration::from_micros(500);
 
-const UNPOISONED: &str = "no thread panics with this lock";
+const LOCK_INVARIANT: &str = "no thread panics with this lock";
 
 /// The critical interval of a run, in which its failure becomes inevitable.
 #[derive(Clone, Copy, Debug)]
@@ -75,19 +75,20 @@ pub(super) fn find_failure<'a>(
         }
         let spec = RunSpec::new(&tests[next % tests.len()], seed.unwrap_or_else(random_seed));
         match trials.run_test(&spec) {
-            Trial::Failed(failed) => _ = found.lock().expect(UNPOISONED).get_or_insert(*failed),
-            Trial::Unusable(why) => unusable.lock().expect(UNPOISONED).push(why),
+            Trial::Failed(failed) => _ = found.lock().expect(LOCK_INVARIANT).get_or_insert(*failed),
+            Trial::Unusable(why) => unusable.lock().expect(LOCK_INVARIANT).push(why),
             Trial::Passed => _ = passed.fetch_add(1, Relaxed),
             Trial::Stopped => {}
         }
-        let unusable = unusable.lock().expect(UNPOISONED).len();
-        found.lock().expect(UNPOISONED).is_none() && (unusable < tests.len() || unusable < next / 2)
+        let unusable = unusable.lock().expect(LOCK_INVARIANT).len();
+        found.lock().expect(LOCK_INVARIANT).is_none()
+            && (unusable < tests.len() || unusable < next / 2)
     });
-    found.into_inner().expect(UNPOISONED).with_context(|| {
+    found.into_inner().expect(LOCK_INVARIANT).with_context(|| {
         trials.finish();
         let runs = passed.into_inner();
         let needed = if seed.is_some() { tests.len() as u64 } else { 1 };
-        unusable.into_inner().expect(UNPOISONED).into_iter().next().unwrap_or(match seed {
+        unusable.into_inner().expect(LOCK_INVARIANT).into_iter().next().unwrap_or(match seed {
             _ if runs < needed => "time ran out before the test: raise --seconds".to_owned(),
             Some(seed) => {
                 format!("seed {seed:#x} passes: leave out --seed to search for a failure")
@@ -110,7 +111,7 @@ fn minimize_stop_time<'a>(
     let (mut right, mut wrong, mut best) =
         (Duration::ZERO, original.spec.stop_time_or(original.virtual_time), None);
     while wrong - right > BISECT_RESOLUTION.max(wrong / 50) && trials.has_time(deadline) {
-        // Short trials are cheap, so approach a late end from below.
+        // Short trials are cheap, so try early stop times first.
         let at = Duration::from_micros((right + wrong).as_micros() as u64 / 2);
         let at = at.min(4 * right + Duration::from_millis(500));
         match trials.run(&original.spec.with_stop_time(at), NO_TIME_LIMIT) {
@@ -159,7 +160,7 @@ pub(super) fn shrink<'a>(
     // Trials with different limits take longer than most, so budget them by time.
     let [resizing, changing] = [(); 2].map(|()| AtomicU64::new(0));
     trials.repeat_on_all_cores(deadline, || {
-        let (best, begin) = (shared.lock().expect(UNPOISONED).clone(), Instant::now());
+        let (best, begin) = (shared.lock().expect(LOCK_INVARIANT).clone(), Instant::now());
         trials.progress.set_message(format!("the shortest run has {} RPCs", best.rpcs));
         let (found, spent) =
             match MUTATION_TIME_RATIO * resizing.load(Relaxed) < changing.load(Relaxed) {
@@ -167,14 +168,14 @@ pub(super) fn shrink<'a>(
                 false => (try_mutation(trials, &best, &others), &changing),
             };
         spent.fetch_add(begin.elapsed().as_micros() as u64, Relaxed);
-        let mut best = shared.lock().expect(UNPOISONED);
+        let mut best = shared.lock().expect(LOCK_INVARIANT);
         if let Some(found) = found.filter(|new| new.fails_like(&first) && new.cost() < best.cost())
         {
             *best = found;
         }
         true
     });
-    shared.into_inner().expect(UNPOISONED)
+    shared.into_inner().expect(LOCK_INVARIANT)
 }
 
 /// Tries different numbers of servers, clients and operations, and returns the run if it fails.
@@ -201,8 +202,8 @@ fn try_mutation<'a>(
     others: &Mutex<Vec<&'a Test>>,
 ) -> Option<FailedRun<'a>> {
     let other = {
-        let others = others.lock().expect(UNPOISONED);
-        others.get(random_below(OTHER_TEST_ODDS * others.len() as u64) as usize).copied()
+        let others = others.lock().expect(LOCK_INVARIANT);
+        others.get(random_below(OTHER_TEST_ONE_IN * others.len() as u64) as usize).copied()
     };
     let parts = sample_time_divisor(best.rpcs);
     let goal = best.spec.stop_time_or(best.virtual_time) / parts;
@@ -214,7 +215,7 @@ fn try_mutation<'a>(
     let calls = best.rpcs.min(2 * best.rpcs / u64::from(parts));
     match trials.run_limited(&spec, 2 * best.virtual_time + TIME_SLACK, calls) {
         Trial::Failed(found) => return Some(*found),
-        Trial::Unusable(_) => others.lock().expect(UNPOISONED).retain(|&t| Some(t) != other),
+        Trial::Unusable(_) => others.lock().expect(LOCK_INVARIANT).retain(|&t| Some(t) != other),
         Trial::Passed | Trial::Stopped => {}
     }
     None
@@ -267,15 +268,15 @@ pub(super) fn measure_failure_rates(
     // Go round-robin, so that all points have about the same number of trials at the deadline.
     trials.repeat_on_all_cores(deadline, || {
         let next = next.fetch_add(1, Relaxed) as usize;
-        let at = Duration::from_nanos(risks.lock().expect(UNPOISONED)[next % count].t);
+        let at = Duration::from_nanos(risks.lock().expect(LOCK_INVARIANT)[next % count].t);
         let has_room = next < count * TRIALS_PER_POINT as usize;
         if let Some(has_failed) = has_room.then(|| fails_after_reseed(trials, best, at)).flatten() {
-            let risk = &mut risks.lock().expect(UNPOISONED)[next % count];
+            let risk = &mut risks.lock().expect(LOCK_INVARIANT)[next % count];
             (risk.failed, risk.tries) = (risk.failed + u64::from(has_failed), risk.tries + 1);
         }
         has_room
     });
-    risks.into_inner().expect(UNPOISONED).into_iter().filter(|risk| risk.tries > 0).collect()
+    risks.into_inner().expect(LOCK_INVARIANT).into_iter().filter(|risk| risk.tries > 0).collect()
 }
 
 /// Returns whether the run still fails if it is reseeded at `at`, or `None` if it hangs or aborts.

@@ -38,7 +38,7 @@ impl Machines {
         Machines { names, stores, addresses, children, logs: tempfile::tempdir().unwrap() }
     }
 
-    /// Starts these nodes. Kills any of them that are running first.
+    /// Starts these nodes, first killing any that are running.
     pub(crate) fn start(&mut self, nodes: &[usize]) {
         self.kill(nodes);
         for &node in nodes {

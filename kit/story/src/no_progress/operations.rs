@@ -135,7 +135,7 @@ impl Operations {
         })
     }
 
-    /// Records a step before `rpc_stats` sees it. `client` maps a thread to the client it works for.
+    /// Records a step before `rpc_stats` sees it. `client` maps a thread to the client it serves.
     pub(super) fn record(
         &mut self,
         step: &Step<'_>,

@@ -144,7 +144,7 @@ impl RpcStats {
         self.ongoing.get(&thread)
     }
 
-    /// Returns the thread that has made a message, and its call.
+    /// Returns the thread that sent a message, and its call.
     pub(super) fn caller_of(&self, message: u64) -> Option<(u64, &PendingCall)> {
         let thread = *self.thread_by_message.get(&message)?;
         Some((thread, self.call_of(thread)?))

@@ -28,7 +28,7 @@ enum Origin {
 pub(super) struct LiveThread {
     pub(super) party: Party,
     pub(super) operation: String,
-    /// When its wait has begun; `None` if it can run.
+    /// When the thread blocked; `None` if it is runnable.
     pub(super) since: Option<u64>,
     /// Its source location, if that is in the code under test.
     pub(super) site: Option<String>,
@@ -46,7 +46,7 @@ pub(super) struct Threads {
     background: Vec<(u64, u64, String)>,
     /// For each of these threads, the one that has last received from it.
     last_receivers: BTreeMap<u64, u64>,
-    /// Those of them that have made calls, or have started threads.
+    /// Those that have sent RPCs or spawned threads.
     pub(super) active_background: BTreeSet<u64>,
     pub(super) live: BTreeMap<u64, LiveThread>,
 }
@@ -135,7 +135,7 @@ impl Threads {
         self.origins[thread] = origin;
     }
 
-    /// Returns who makes a step, or `None` if its thread is left over from a killed server.
+    /// Returns who executes a step, or `None` if its thread is left over from a killed server.
     pub(super) fn party(&self, step: &Step<'_>) -> Option<Party> {
         match self.origin(step.thread) {
             Origin::Server { id, kills, .. } if kills < self.kill_count(id.into()) => None,
@@ -148,7 +148,7 @@ impl Threads {
         }
     }
 
-    /// Returns the thread for whose operation this one works. Only calls since this time count.
+    /// Returns the thread whose operation this one serves. Only calls since this time count.
     pub(super) fn owner_of(&self, thread: u64, since: u64) -> u64 {
         match (self.origin(thread), self.operations.handlers.get(&thread)) {
             (_, Some(handling)) if handling.since >= since => handling.client_thread,

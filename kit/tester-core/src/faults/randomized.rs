@@ -28,7 +28,7 @@ const MAX_REAL_TIME_ROUNDS: u64 = 2;
 /// Processes get more rounds: their bugs need a well-timed restart, and no simulation finds them.
 const MAX_PROCESS_ROUNDS: u64 = 12;
 
-const MAX_REAL_ROUND_TIME: Duration = Duration::from_secs(4);
+const MAX_REAL_ROUND_DURATION: Duration = Duration::from_secs(4);
 
 /// Which crashes the servers of a cluster must survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -94,7 +94,7 @@ pub struct Walk<'a> {
     faults: Faults,
     clusters: Vec<TargetCluster<'a>>,
     allowed_kinds: Vec<Kind>,
-    /// The kinds that each run has.
+    /// The fault kinds that are enabled in every run.
     favoured_kinds: Vec<Kind>,
     exempt: Parties,
     fault_mix: OnceCell<FaultMix>,
@@ -181,7 +181,7 @@ impl<'a> Walk<'a> {
     /// servers, because no server restarts meanwhile.
     pub fn round_with(&self, time: Duration, pause: Duration, mut step: impl FnMut()) {
         let is_real = labrt::clock() == Clock::Real;
-        let end = time::peek() + if is_real { time.min(MAX_REAL_ROUND_TIME) } else { time };
+        let end = time::peek() + if is_real { time.min(MAX_REAL_ROUND_DURATION) } else { time };
         let (mut next_fault, mut next_step) = (time::peek(), time::peek());
         while time::peek() < end {
             if time::peek() >= next_fault {

@@ -97,7 +97,7 @@ impl Faults {
         times.chain(injected).max().unwrap_or_default()
     }
 
-    /// Returns whether a pause applies to this thread. Only the first client to call is paused.
+    /// Returns whether a pause applies to this thread. Among clients, it takes the first to call.
     fn is_paused_by(&self, pause: &ActiveFault, stop: &Stop) -> bool {
         stop.server.is_some()
             || self.0.stalls.paused_client.with(|paused| {

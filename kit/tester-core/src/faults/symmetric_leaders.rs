@@ -9,7 +9,7 @@ use crate::run::size_limits::Amount;
 use crate::run::waiting::wait_for;
 
 /// How long servers without faults may take to elect a leader.
-const ELECTION_TIMEOUT: Duration = Duration::from_secs(10);
+const LEADER_WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Sets up symmetric leaders. Restarts all servers to reset their counters, disconnects the leader,
 /// and waits for the next one. `start` takes a leader, and starts a client that reaches only that
@@ -24,9 +24,9 @@ pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T
     all.clone().for_each(|i| cluster.start(i));
     cluster.connect_living();
     sleep(Duration::from_secs(1));
-    let old = wait_for("a leader", ELECTION_TIMEOUT, || cluster.leader());
+    let old = wait_for("a leader", LEADER_WAIT_TIMEOUT, || cluster.leader());
     cluster.disconnect(old);
-    let new = wait_for("a leader of the majority", ELECTION_TIMEOUT, || cluster.leader());
+    let new = wait_for("a leader of the majority", LEADER_WAIT_TIMEOUT, || cluster.leader());
     let has_two = cluster.node(old).is_some_and(|node| node.is_leader());
     cluster.context().cover("two leaders have clients with equal counters", has_two);
     let pairs = Amount::Clients.up_to(2 * labrt::rng().between(1, 4) as usize).div_ceil(2);

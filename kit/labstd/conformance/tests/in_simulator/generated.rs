@@ -56,7 +56,7 @@ fn deadlock_free_programs_terminate_deterministically() {
 fn a_destructor_may_need_a_thread_that_was_shut_down_or_sleep_for_long() {
     let sleep = |seconds| Statement::Sleep(std::time::Duration::from_secs(seconds));
     let shut_down = Block::from([Statement::ShutDown]);
-    for channel in 0..syntax::CAPACITIES.len() {
+    for channel in 0..syntax::CHANNEL_CAPACITIES.len() {
         let process = Statement::Process {
             main: [Statement::Worker(channel, shut_down.clone(), shut_down.clone())].into(),
             destructor: Block::default(),

@@ -129,10 +129,10 @@ struct LoadProfile {
     reuses_values: bool,
     /// Whether all clients make their calls at the same moments.
     lockstep: bool,
-    /// Whether all clients are idle in every second period of [`IDLE_SECS`]. Servers must then recover
-    /// without the help of requests.
+    /// Whether all clients are idle in every second period of [`IDLE_SECS`]. Servers must then
+    /// recover without the help of requests.
     goes_idle: bool,
-    /// If keys and values contain unusual strings: the index of the first key in [`EDGE_CASE_STRINGS`].
+    /// If the data has unusual strings, the index of the first key in [`EDGE_CASE_STRINGS`].
     edge_case_offset: Option<usize>,
 }
 

@@ -9,7 +9,7 @@ use std::time::Instant;
 use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
 use labrt::thread::{Process, Program, on_behalf_of, program, shut_down};
 
-use super::syntax::{Block, CAPACITIES, MAX_DEPTH, Statement};
+use super::syntax::{Block, CHANNEL_CAPACITIES, MAX_DEPTH, Statement};
 
 thread_local! {
     static THREAD_LOCALS: RefCell<Vec<RunOnDrop>> = RefCell::default();
@@ -21,7 +21,7 @@ pub(super) struct SharedState {
     rwlocks: [parking_lot::RwLock<()>; MAX_DEPTH],
     condvar_mutex: parking_lot::Mutex<()>,
     condvar: parking_lot::Condvar,
-    channels: [(Sender<Message>, Receiver<Message>); CAPACITIES.len()],
+    channels: [(Sender<Message>, Receiver<Message>); CHANNEL_CAPACITIES.len()],
 }
 
 type Message = Option<RunOnDrop>;
@@ -72,7 +72,7 @@ impl SharedState {
             rwlocks: Default::default(),
             condvar_mutex: Default::default(),
             condvar: Default::default(),
-            channels: CAPACITIES.map(channel),
+            channels: CHANNEL_CAPACITIES.map(channel),
         })
     }
 
@@ -143,7 +143,7 @@ impl SharedState {
             }
             Statement::AwaitSignal(body) => self.await_signal(body),
             Statement::Worker(kind, work, body) => {
-                let (stop, rx) = channel(CAPACITIES[*kind]);
+                let (stop, rx) = channel(CHANNEL_CAPACITIES[*kind]);
                 let (tx, stopped) = bounded(1);
                 let work = self.closure_for(work);
                 let thread = thread::spawn(move || {
@@ -154,7 +154,7 @@ impl SharedState {
                 let stopped = kind.is_multiple_of(2).then_some(stopped);
                 self.run_holding(Worker { stop, stopped, thread: Some(thread) }, body);
             }
-            Statement::Pipeline(kind, body) => self.run_pipeline(CAPACITIES[*kind], body),
+            Statement::Pipeline(kind, body) => self.run_pipeline(CHANNEL_CAPACITIES[*kind], body),
             Statement::Detach(body, channel, wait) => self.spawn_detached(body, *channel, *wait),
             Statement::Process { main, destructor, is_server, crash_after } => {
                 let state = SharedState::new();

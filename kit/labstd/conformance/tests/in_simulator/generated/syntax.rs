@@ -10,11 +10,11 @@ use real_rand::RngExt;
 use real_rand::rngs::StdRng;
 
 pub(super) const MAX_DEPTH: usize = 4;
-pub(super) const CAPACITIES: [Option<usize>; 4] = [Some(0), Some(1), Some(2), None];
+pub(super) const CHANNEL_CAPACITIES: [Option<usize>; 4] = [Some(0), Some(1), Some(2), None];
 
 pub(super) type Block = Arc<[Statement]>;
 
-/// An index into [`CAPACITIES`].
+/// An index into [`CHANNEL_CAPACITIES`].
 type ChannelIndex = usize;
 
 #[derive(Debug)]
@@ -62,7 +62,7 @@ pub(super) fn random_block(rng: &mut StdRng, levels: usize) -> Block {
 }
 
 fn random_statement(rng: &mut StdRng, levels: usize) -> Statement {
-    let channel = rng.random_range(0..CAPACITIES.len());
+    let channel = rng.random_range(0..CHANNEL_CAPACITIES.len());
     // An operation takes a microsecond, so short timeouts expire while other threads are busy.
     let longest = [0, 5_000, 100_000, 10_000_000][rng.random_range(0..4)];
     let time = Duration::from_nanos(rng.random_range(0..=longest));
@@ -75,7 +75,7 @@ fn random_statement(rng: &mut StdRng, levels: usize) -> Statement {
         4 => Statement::Receive(channel, time),
         5 if rng.random_bool(0.2) => Statement::Exit,
         5 if rng.random_bool(0.2) => Statement::ShutDown,
-        5 | 6 => Statement::Select(channel, rng.random_range(0..CAPACITIES.len()), time),
+        5 | 6 => Statement::Select(channel, rng.random_range(0..CHANNEL_CAPACITIES.len()), time),
         // Any thread may drop a message, so its destructor must not take the locks of a level.
         7 => Statement::Send(channel, time, random_block(rng, 0)),
         8 => Statement::Lock(inner, random_block(rng, inner)),

@@ -25,7 +25,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// A locked folder with an open journal.
 #[derive(Debug)]
-pub(crate) struct Folder {
+pub(crate) struct JournalDir {
     path: PathBuf,
     owner: String,
     /// The stamp of the next journal.
@@ -36,19 +36,19 @@ pub(crate) struct Folder {
     cursor: Cursor,
     /// The size of the journal in sectors, without the last one, which stays zero.
     capacity_sectors: usize,
-    /// Applies to the next journal.
+    /// Takes effect when the next journal is created.
     prealloc_sectors: usize,
 }
 
-impl Folder {
+impl JournalDir {
     /// Creates a folder if it is missing, and locks it.
-    pub(crate) fn lock(path: &Path, owner: &str) -> Result<Folder, DiskError> {
+    pub(crate) fn lock(path: &Path, owner: &str) -> Result<JournalDir, DiskError> {
         let fits = journal::format_header(owner, "").len() <= journal::PAYLOAD_SIZE
             && !owner.contains('\n');
         assert!(fits, "the owner of a disk is one short line, not {owner:?}");
         create_folder(path)?;
         make_private(path);
-        Ok(Folder {
+        Ok(JournalDir {
             path: path.to_owned(),
             owner: owner.to_owned(),
             stamp: String::new(),
