@@ -136,13 +136,16 @@ class Api:
         for crate in crates:
             root = Item(crate, crate["index"][str(crate["root"])])
             self.public += self.walk(root.data["name"], root)
-        # A harness may return a type whose module is private.
-        named = {item.definition() for path, item in self.public if path.startswith("tests of ")}
+        # A function may return a type whose module is private, and so free to be renamed.
+        named = set()
+        for path, item in self.public:
+            if path.startswith("tests of ") or crate_of(item.definition()) not in HARNESSES:
+                named.add(item.definition())
         # If two types have the same name, the last one counts in signatures.
         for definition, item in sorted(self.defined.items(), key=lambda it: it[0] not in named):
             is_unnamed = not is_release or definition not in named
             program = HARNESSES.get(crate_of(definition), crate_of(definition))
-            if is_unnamed and item.kind in ("struct", "enum") and program.startswith("tests of "):
+            if is_unnamed and item.kind in ("struct", "enum"):
                 self.public.append((f"{program}: the type {item.data['name']}", item))
 
     def declarations(self) -> set[tuple[str, str]]:
