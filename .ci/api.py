@@ -279,7 +279,11 @@ def additions(old: Api, new: Api) -> list[str]:
 def breaks(old: Api, new: Api) -> Iterator[str]:
     """Yields a line for each change that breaks a program."""
     types = new.types()
-    old.renamed = {name: types[path] for path, name in old.types().items() if path in types}
+    for path, name in old.types().items():
+        # A library's type without a public path can only have moved if it has left its module.
+        is_unnamed = ": the type " in path and not path.startswith("tests of ")
+        if path in types and not (is_unnamed and name in new.defined):
+            old.renamed[name] = types[path]
     for name, successor in old.renamed.items():
         gained = new.defined[successor].parameters()[len(old.defined[name].parameters()) :]
         defaults = {one["name"]: one["kind"].get("type", {}).get("default") for one in gained}
