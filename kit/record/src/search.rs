@@ -52,7 +52,7 @@ pub enum Answer {
     Servers(usize),
     /// This line begins.
     Line(Line),
-    /// The run has ended, because of its last command.
+    /// The run has ended. If it ended early, its last command is the cause.
     End(End),
     /// The words that can continue a line.
     Words(Vec<String>),
