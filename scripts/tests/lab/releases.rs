@@ -54,6 +54,7 @@ fn status_shows_the_results_that_a_release_has_kept() {
         ("edfd5597", 2024, &["kvsrv 2 0 of 10 0 of 3 "]),
         ("1367befd", 2024, &["kvsrv 2 0 of 10 0 of 3 "]),
         ("a4c7f734", 2024, &["kvsrv 2 0 of 10 0 of 3 ", "raft _X 3 of 4 3 of 4 ", after_a_skip]),
+        ("d7ad1e86", 2024, &["raft 3A 3 of 3 108 of 108 "]),
     ] {
         let folder = workspace_with_results(release, year);
         let root = folder.path();
@@ -64,6 +65,13 @@ fn status_shows_the_results_that_a_release_has_kept() {
         let status = lab_status_output(root);
         assert!(rows.iter().all(|row| status.contains(row)), "{release}: {status}");
     }
+}
+
+#[test]
+fn batches_that_shared_their_seeds_round_trip() {
+    let stored = read(release_fixture("d7ad1e86/dstest.json"));
+    let batches: Vec<record::batch::Batch> = serde_json::from_str(&stored).unwrap();
+    assert_kept(&serde_json::from_str(&stored).unwrap(), &serde_json::json!(batches), "batches");
 }
 
 #[test]
