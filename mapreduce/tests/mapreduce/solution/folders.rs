@@ -12,10 +12,10 @@ use crate::restarts::{APP, OldWorkers, TASKS, coordinator, expected, next_job_is
 
 /// Starts a coordinator, and waits until it holds its folder.
 fn holder(place: &Place) -> Process {
-    let coordinator = coordinator(place, &place.inputs);
-    while !place.job().join("mr-lock").exists() {
-        thread::sleep(Duration::from_millis(2));
-    }
+    let mut coordinator = coordinator(place, &place.inputs);
+    // The file exists before it is locked, but it gets its text only afterwards.
+    let is_locked = || fs::read(place.job().join("mr-lock")).is_ok_and(|text| !text.is_empty());
+    coordinator.wait_until("the lock of the folder", is_locked);
     coordinator
 }
 
