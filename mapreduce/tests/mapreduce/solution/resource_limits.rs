@@ -5,7 +5,6 @@
 
 use std::io::Write;
 use std::net::TcpStream;
-use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::CommandExt;
 use std::process::Command;
 use std::{fs, io};
@@ -35,6 +34,23 @@ fn limit(command: &mut Command, resource: libc::__rlimit_resource_t, most: u64) 
     unsafe { command.pre_exec(set) };
 }
 
+/// Makes a program of root count as one of `NEW_USER`, without root's privileges. Only the real
+/// user id changes. File access depends on the effective id, so the program still starts from a
+/// folder that only root may enter, such as `/root`.
+fn count_as_new_user(command: &mut Command) {
+    let set = || {
+        let no_privileges = libc::c_ulong::from(libc::SECBIT_NOROOT.cast_unsigned());
+        // SAFETY: plain system calls, which are allowed between fork and exec.
+        let is_set = unsafe {
+            libc::prctl(libc::PR_SET_SECUREBITS, no_privileges) == 0
+                && libc::setresuid(NEW_USER, 0, 0) == 0
+        };
+        if is_set { Ok(()) } else { Err(io::Error::last_os_error()) }
+    };
+    // SAFETY: the closure only makes system calls.
+    unsafe { command.pre_exec(set) };
+}
+
 /// Returns the number of threads in all processes of a user.
 fn threads_of(user: u32) -> u64 {
     let processes = fs::read_dir("/proc").expect("the processes").flatten();
@@ -58,11 +74,6 @@ fn job_continues(restrict: impl FnOnce(&mut Command)) {
     let place = Place::new(4, 100_000);
     let mut command = program("mrcoordinator");
     command.current_dir(place.job()).args(["--socket", "tcp:127.0.0.1:0"]).args(&place.inputs);
-    // `restrict` may run the coordinator as another user, who must be able to
-    // write into these folders.
-    for folder in [place.job(), place.job().join("..")] {
-        fs::set_permissions(folder, fs::Permissions::from_mode(0o777)).expect("the folder is ours");
-    }
     restrict(&mut command);
     let mut coordinator = Process::start("mrcoordinator", &mut command);
     let warning = coordinator.next_line();
@@ -104,7 +115,7 @@ fn idle_clients_do_not_block_workers() {
 }
 
 /// The limit does not apply to root. So if this test runs as root, the coordinator
-/// runs as another user.
+/// counts as a different user's program.
 #[test]
 fn a_job_continues_without_more_threads() {
     tester::test_in_real_time("Test: a job continues without more threads", |_| {
@@ -113,7 +124,7 @@ fn a_job_continues_without_more_threads() {
             let mut user = unsafe { libc::getuid() };
             if user == 0 {
                 user = NEW_USER;
-                command.uid(user);
+                count_as_new_user(command);
             }
             limit(command, libc::RLIMIT_NPROC, threads_of(user) + ROOM);
         });
