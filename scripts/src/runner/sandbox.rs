@@ -11,7 +11,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::{Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 
 use super::process::Process;
 use crate::platform::{self, KillReason};
@@ -115,6 +115,30 @@ impl Sandbox {
 
     pub(crate) fn is_isolated(&self) -> bool {
         self.isolation != Isolation::None
+    }
+
+    /// Checks that the sandbox's user may enter a folder. In a container, the toolchain is often
+    /// below `/root`, which only root may enter.
+    pub(crate) fn check_access(&self, folder: &Path) -> Result<()> {
+        let Some(user) = self.user else { return Ok(()) };
+        let sandbox = Sandbox::new(self.limits, self.user);
+        let enter = |path: &Path| sandbox.wrap(Command::new("true").current_dir(path)).status();
+        enter(Path::new("/"))
+            .with_context(|| format!("cannot run as the user {user}; --user-id is for root"))?;
+        let mut closed = None;
+        for path in folder.ancestors().filter(|path| path.exists()) {
+            if enter(path).is_ok() {
+                break;
+            }
+            closed = Some(path);
+        }
+        let Some(closed) = closed else { return Ok(()) };
+        bail!(
+            "the user {user} needs {}, but may not enter {}; with --user-id, set CARGO_TARGET_DIR, \
+             CARGO_HOME and RUSTUP_HOME to folders that all users can read",
+            folder.display(),
+            closed.display()
+        )
     }
 
     /// Returns a copy of the sandbox in which `path` is writable too.
@@ -295,6 +319,25 @@ mod tests {
             output.starts_with("first\n") && output.ends_with("last\n") && output.len() < 300_000
         );
         assert_eq!(limit, None);
+    }
+
+    #[test]
+    fn a_folder_that_the_user_cannot_enter_is_named() {
+        let home = tempfile::tempdir().unwrap();
+        platform::set_world_access(home.path(), false).unwrap();
+        let toolchain = home.path().join(".rustup");
+        std::fs::create_dir(&toolchain).unwrap();
+        let sandbox =
+            Sandbox::new(Limits { cpu: 60, memory: 16, files: 1, processes: 9 }, Some(54_322));
+        let error = sandbox.check_access(&toolchain).unwrap_err().to_string();
+        if std::os::unix::fs::MetadataExt::uid(&toolchain.metadata().unwrap()) == 0 {
+            // The temporary folder may itself be below a private one.
+            let (_, closed) = error.split_once("may not enter ").expect(&error);
+            assert!(home.path().starts_with(closed.split_once(';').unwrap().0), "{error}");
+            sandbox.check_access(Path::new("/usr/bin")).unwrap();
+        } else {
+            assert!(error.ends_with("--user-id is for root"), "{error}");
+        }
     }
 
     /// `dd` reserves its buffer, as a thread does its stack, but never touches it.

@@ -151,6 +151,12 @@ impl BuildWorkspace {
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
         builder.write_sources(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
+        let mut rustc = Command::new("rustc");
+        rustc.args(["--print", "sysroot"]).current_dir(builder.labs_dir());
+        builder.toolchain_dir = crate::cargo::output(&mut rustc, true)?.trim().into();
+        for folder in [&builder.root, &builder.toolchain_dir, &cargo_home()] {
+            builder.sandbox.check_access(folder)?;
+        }
         builder.packages = builder.workspace().labs()?;
         for lab in graded {
             let tests = builder.workspace().tests(&builder.cargo_packages(lab));
@@ -220,9 +226,6 @@ impl BuildWorkspace {
     }
 
     fn prepare_sandbox(&mut self, has_git_crates: bool) -> Result<()> {
-        let mut rustc = Command::new("rustc");
-        rustc.args(["--print", "sysroot"]).current_dir(self.labs_dir());
-        self.toolchain_dir = crate::cargo::output(&mut rustc, true)?.trim().into();
         // The rest of Cargo's folder may contain the instructor's passwords. After
         // `cargo install --git`, the folder `git` has the whole kit.
         let parts = ["registry", "config.toml"].into_iter().chain(has_git_crates.then_some("git"));
