@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use crossbeam_channel::{Receiver, Sender, at, bounded, select, unbounded};
 use labrpc_socket::{Listener, Options, dial};
 use labrt::storage::Persister;
 use parking_lot::{Condvar, Mutex, MutexGuard, RwLock};
@@ -105,6 +105,52 @@ fn counting_ends_at_a_majority_or_after_the_last_vote() {
     test_in_virtual_time("Test: close", |_| {
         assert_eq!(count_votes(5, |_| true), 3);
         assert_eq!(count_votes(5, |peer| peer < 2), 2);
+    });
+}
+
+enum Request {
+    Heartbeat,
+    GetTerm(Sender<u64>),
+}
+
+// Start it with `thread::spawn`. It ends when `kill` drops the last sender.
+fn run_actor(requests: &Receiver<Request>, timeout: Duration) {
+    let mut term = 0;
+    let mut deadline = Instant::now() + timeout;
+    loop {
+        select! {
+            recv(requests) -> request => match request {
+                Ok(Request::Heartbeat) => deadline = Instant::now() + timeout,
+                Ok(Request::GetTerm(reply)) => _ = reply.send(term),
+                Err(_) => return,
+            },
+            recv(at(deadline)) -> _ => {
+                term += 1;
+                deadline = Instant::now() + timeout;
+            }
+        }
+    }
+}
+
+// Returns `None` if the actor has ended.
+fn get_term(actor: &Sender<Request>) -> Option<u64> {
+    let (reply, term) = bounded(1);
+    actor.send(Request::GetTerm(reply)).ok()?;
+    term.recv().ok()
+}
+
+#[test]
+fn an_actor_times_out_only_without_heartbeats() {
+    test_in_virtual_time("Test: actor", |_| {
+        let (actor, requests) = unbounded();
+        let thread = thread::spawn(move || run_actor(&requests, ms(300)));
+        for expected in [0, 0, 1] {
+            actor.send(Request::Heartbeat).unwrap();
+            thread::sleep(ms(200 + 200 * expected));
+            assert_eq!(get_term(&actor), Some(expected));
+        }
+        drop(actor);
+        thread.join().unwrap();
     });
 }
 
