@@ -11,7 +11,7 @@ use super::{Source, paths};
 const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
 
 /// If a file contains this text, its author has allowed such items.
-const OPT_OUT_MARKER: &str = "clippy::disallowed_";
+pub(super) const OPT_OUT_MARKER: &str = "clippy::disallowed_";
 
 const REPLACED_STD_ITEMS: [(&str, &str); 6] = [
     (
@@ -31,13 +31,18 @@ const THREAD_LOCAL_PATHS: [&str; 2] = ["std::thread_local", "thread_local"];
 const REPLACED_CRATES: [&str; 4] = ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
 /// Packages that have no replacement, and what a lab uses instead.
-const UNSUPPORTED_CRATES: [(&str, &str); 8] = [
+const UNSUPPORTED_CRATES: [(&str, &str); 13] = [
+    ("async-executor", "std::thread"),
+    ("async-io", "std::thread"),
     ("async-std", "std::thread"),
     ("crossbeam", "crossbeam-channel and std::thread"),
     ("fastrand", "rand"),
     ("flume", "crossbeam-channel"),
+    ("futures-executor", "std::thread"),
+    ("futures-timer", "std::thread::sleep"),
     ("rayon", "std::thread"),
     ("rayon-core", "std::thread"),
+    ("smol", "std::thread"),
     ("threadpool", "std::thread"),
     ("tokio", "std::thread"),
 ];
@@ -55,6 +60,9 @@ pub(super) fn find(
 ) -> Vec<String> {
     let Some(root) = sources.first() else { return Vec::new() };
     let import = LabstdImport::detect(&root.tokens);
+    // The student owns only this file of a lab's tests. An edit of the root would block updates.
+    let is_kit_root = root.name.ends_with("/main.rs")
+        && sources.iter().any(|source| source.name.ends_with("/mine.rs"));
     let mut uses = Vec::new();
     for source in sources.iter().filter(|source| !source.text.contains(OPT_OUT_MARKER)) {
         let paths = paths::find(source.tokens.clone());
@@ -62,32 +70,39 @@ pub(super) fn find(
     }
     // A real hash map only spoils the replay, so another item is the likelier cause of a failure.
     uses.sort_by_key(|(_, _, path)| path.starts_with("std::collections::"));
-    // Keep only the first warning for each fix.
+    // Keep only the first warning for each crate.
     let mut lints = BTreeMap::new();
     for (file, number, path) in uses {
-        let remedy = if import.is_real_std(&path) {
-            Some(import.remedy(&root.name, manifest, dependencies))
+        let (name, item) = path.split_once("::").unwrap_or((&path, ""));
+        let (package, remedy) = if !import.is_real_std(&path) {
+            let Some(Dependency { package, .. }) = dependencies.get(name) else { continue };
+            let Some(remedy) = remedy(package, item, manifest) else { continue };
+            let std = if is_kit_root { "labstd::" } else { "std::" };
+            (Some(package), remedy.replace("std::", std))
+        } else if is_kit_root {
+            let item = path.trim_start_matches("std::");
+            (None, format!("use labstd::{item}: in this file, write `labstd::` instead of `std::`"))
         } else {
-            let (name, item) = path.split_once("::").unwrap_or((&path, ""));
-            dependencies.get(name).and_then(|it| remedy(&it.package, item, manifest))
+            (None, import.remedy(&root.name, manifest, dependencies))
         };
-        if let Some(remedy) = remedy {
-            lints.entry(remedy).or_insert_with(|| format!("{file}:{number} uses the real {path}"));
-        }
+        lints.entry(package).or_insert_with(|| {
+            format!(
+                "{file}:{number} uses the real {path}, which the simulator cannot see\n  {remedy}"
+            )
+        });
     }
-    let describe = |(remedy, lint)| format!("{lint}, which the simulator cannot see\n  {remedy}");
-    lints.into_iter().map(describe).collect()
+    lints.into_values().collect()
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum LabstdImport {
+pub(super) enum LabstdImport {
     Complete,
     WithoutMacros,
     Missing,
 }
 
 impl LabstdImport {
-    fn detect(root: &TokenStream) -> Self {
+    pub(super) fn detect(root: &TokenStream) -> Self {
         let words: Vec<String> = root.clone().into_iter().map(|token| token.to_string()).collect();
         let wanted = ["extern", "crate", "labstd", "as", "std"];
         let Some(start) = words.windows(wanted.len()).position(|words| words == wanted) else {
@@ -148,12 +163,16 @@ fn remedy(package: &str, item: &str, manifest: &str) -> Option<String> {
              take the package {replacement} under that name"
         ));
     }
+    // The rest of futures, such as its channels, neither starts threads nor waits.
+    if package == "futures" && is_listed(item, "executor") {
+        return Some("use std::thread instead of futures::executor".to_owned());
+    }
     let (_, instead) = UNSUPPORTED_CRATES.iter().find(|(name, _)| *name == package)?;
     Some(format!("use {instead} instead of {package}"))
 }
 
 /// Whether a path is one of these items, or a part of one.
-fn is_listed(path: &str, items: &str) -> bool {
+pub(super) fn is_listed(path: &str, items: &str) -> bool {
     items.split(' ').any(|item| {
         path.strip_prefix(item).is_some_and(|rest| rest.is_empty() || rest.starts_with("::"))
     })

@@ -1,39 +1,49 @@
 //! Finds the item paths, such as `std::thread::sleep`, that a source file uses.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use proc_macro2::{Spacing, TokenStream, TokenTree};
 
+/// How many imports a name may pass through. The limit ends a cycle.
+const MAX_IMPORT_DEPTH: usize = 4;
+
 /// Returns all paths with their lines, from the first line to the last. A name that a `use`
-/// declares is replaced by its path.
+/// declares is replaced by its path. Then follow the paths that are possible only through a glob
+/// import: after `use std::*`, `thread::sleep` may be `std::thread::sleep`.
 pub(super) fn find(tokens: TokenStream) -> Vec<(usize, String)> {
     let mut paths = PathCollector::default();
-    paths.scan(tokens);
-    paths.found
+    paths.scan(tokens, &Scope::default());
+    paths.certain.sort_by_key(|(line, _)| *line);
+    paths.possible.sort_by_key(|(line, _)| *line);
+    [paths.certain, paths.possible].concat()
 }
 
 #[derive(Default)]
 struct PathCollector {
-    /// All paths with their lines, from the first line to the last.
-    found: Vec<(usize, String)>,
-    /// The full path of each name that a `use` declares.
-    imported: BTreeMap<String, String>,
+    certain: Vec<(usize, String)>,
+    possible: Vec<(usize, String)>,
 }
 
 impl PathCollector {
-    fn scan(&mut self, tokens: TokenStream) {
+    /// Scans a file or a group. An import applies to all of it, even to the lines above.
+    fn scan(&mut self, tokens: TokenStream, outer: &Scope) {
+        let mut scope = Cow::Borrowed(outer);
+        let mut paths = Vec::new();
+        let mut groups = Vec::new();
         let mut tokens = tokens.into_iter().peekable();
         while let Some(token) = tokens.next() {
             match token {
-                TokenTree::Group(group) => self.scan(group.stream()),
-                TokenTree::Ident(word) if word == "use" => {
+                TokenTree::Group(group) => groups.push(group),
+                // `impl Trait + use<'a>` is not an import.
+                TokenTree::Ident(word)
+                    if word == "use" && !tokens.peek().is_some_and(|next| is_punct(next, '<')) =>
+                {
                     let tree = std::iter::from_fn(|| tokens.next_if(|token| !is_punct(token, ';')));
-                    self.scan_use_tree(&[], tree.collect());
+                    scope.to_mut().import(&[], tree.collect(), &mut paths);
                 }
                 TokenTree::Ident(word) => {
-                    let line = word.span().start().line;
-                    let word = word.to_string();
-                    let mut path = self.imported.get(&word).cloned().unwrap_or(word);
+                    let mut path = word.to_string();
                     while tokens.next_if(is_path_separator).is_some() {
                         tokens.next();
                         if let Some(name) =
@@ -42,15 +52,41 @@ impl PathCollector {
                             path.push_str(&format!("::{name}"));
                         }
                     }
-                    self.found.push((line, path));
+                    paths.push((word.span().start().line, path));
                 }
                 TokenTree::Punct(_) | TokenTree::Literal(_) => {}
             }
         }
+        for (line, path) in paths {
+            let path = scope.resolve(path);
+            for module in &scope.globs {
+                self.possible.push((line, scope.resolve(format!("{module}::{path}"))));
+            }
+            self.certain.push((line, path));
+        }
+        for group in groups {
+            self.scan(group.stream(), &scope);
+        }
     }
+}
 
-    /// Adds the paths of a `use` declaration, whose `tokens` follow the names `prefix`.
-    fn scan_use_tree(&mut self, prefix: &[String], tokens: Vec<TokenTree>) {
+/// The imports that apply to a piece of code.
+#[derive(Clone, Default)]
+struct Scope {
+    /// The path of each name that a `use` declares.
+    names: BTreeMap<String, String>,
+    /// The modules that are imported with `*`.
+    globs: Vec<String>,
+}
+
+impl Scope {
+    /// Adds a `use` declaration, whose `tokens` follow the names `prefix`, and lists its `paths`.
+    fn import(
+        &mut self,
+        prefix: &[String],
+        tokens: Vec<TokenTree>,
+        paths: &mut Vec<(usize, String)>,
+    ) {
         for tree in tokens.split(|token| is_punct(token, ',')) {
             let words = tree.iter().filter_map(|token| match token {
                 TokenTree::Ident(word) if word != "self" => Some(word.to_string()),
@@ -58,20 +94,33 @@ impl PathCollector {
             });
             let mut names: Vec<String> = prefix.iter().cloned().chain(words).collect();
             if let Some(TokenTree::Group(group)) = tree.last() {
-                self.scan_use_tree(&names, group.stream().into_iter().collect());
+                self.import(&names, group.stream().into_iter().collect(), paths);
             } else if let Some(token) = tree.first()
                 && let Some(imported) = names.last().cloned()
             {
                 // In `path as name`, the name is the last word, too.
                 names.truncate(names.iter().position(|name| name == "as").unwrap_or(names.len()));
-                let is_glob = tree.last().is_some_and(|token| is_punct(token, '*'));
-                let path = names.join("::") + if is_glob { "::*" } else { "" };
-                self.found.push((token.span().start().line, path.clone()));
-                if !is_glob {
-                    self.imported.insert(imported, path);
+                let mut path = names.join("::");
+                if tree.last().is_some_and(|token| is_punct(token, '*')) {
+                    self.globs.push(path.clone());
+                    path += "::*";
+                } else if names.first() != Some(&imported) {
+                    // After `use log::log`, the name still means the crate in other paths.
+                    self.names.insert(imported, path.clone());
                 }
+                paths.push((token.span().start().line, path));
             }
         }
+    }
+
+    /// Replaces the first name of a path by what it imports.
+    fn resolve(&self, mut path: String) -> String {
+        for _ in 0..MAX_IMPORT_DEPTH {
+            let end = path.find(':').unwrap_or(path.len());
+            let Some(imported) = self.names.get(&path[..end]) else { break };
+            path.replace_range(..end, imported);
+        }
+        path
     }
 }
 

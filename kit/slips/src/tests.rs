@@ -14,6 +14,10 @@ const LIB_RS: &str =
 
 /// Lints a package `kv` with these dependencies and files.
 fn lint(dependencies: &str, files: &[(&str, &str)]) -> Slips {
+    lint_with(lint_package, dependencies, files)
+}
+
+fn lint_with<T>(find: fn(&Path, &str) -> T, dependencies: &str, files: &[(&str, &str)]) -> T {
     let folder = tempfile::tempdir().expect("the system can create a folder");
     let root = folder.path().canonicalize().expect("the folder exists");
     let manifest = format!("[dependencies]\n{dependencies}");
@@ -24,7 +28,7 @@ fn lint(dependencies: &str, files: &[(&str, &str)]) -> Slips {
         fs::create_dir_all(file.parent().expect("it has a folder")).expect("there is room");
         fs::write(file, text).expect("there is room");
     }
-    lint_package(&root.join("kv"), "my_tests")
+    find(&root.join("kv"), "my_tests")
 }
 
 /// Returns the line number and the item from each warning about `server.rs`.
@@ -134,6 +138,71 @@ fn only_the_running_binary_needs_the_labstd_import() {
         let found = lint("", &[("src/lib.rs", LIB_RS), (root, sleeps)]).of_machine.concat();
         assert!(found.contains(&format!("as std;` to kv/{root}")), "{found}");
     }
+}
+
+#[test]
+fn executors_are_reported_but_channels_of_futures_are_not() {
+    let crates = "futures = '0.3'\nfutures-timer = '3'\nsmol = '2'";
+    for (server, expected) in [
+        ("use futures::{channel::mpsc, executor::LocalPool};", "futures::executor::LocalPool"),
+        ("use futures::*; fn f() { executor::block_on(g()) }", "futures::executor::block_on"),
+        ("use futures_timer::Delay as Sleep;", "futures_timer::Delay"),
+        ("fn f() -> impl Send + use<> { ::smol::spawn(g()) }", "smol::spawn"),
+    ] {
+        assert_eq!(flagged(crates, LIB_RS, server), [format!("1 uses the real {expected}")]);
+    }
+    let channels =
+        "use futures::{channel::oneshot, prelude::*}; fn f(futures: u8, executor: u8) {}";
+    assert!(flagged(crates, LIB_RS, channels).is_empty());
+}
+
+#[test]
+fn a_hint_for_mine_rs_leaves_the_root_of_the_tests_alone() {
+    let mine = "use std::{thread::sleep, time::Instant};\nuse tokio::spawn;";
+    let files = [("tests/my_tests/main.rs", "mod mine;"), ("tests/my_tests/mine.rs", mine)];
+    let found = lint("tokio = '1'", &files).of_machine;
+    let [std, tokio] = &found[..] else { panic!("{found:?}") };
+    assert!(std.contains("\n  use labstd::thread::sleep: ") && !std.contains("main.rs"), "{std}");
+    assert!(tokio.ends_with("use labstd::thread instead of tokio"), "{tokio}");
+}
+
+const WITH_ATOMICS: &str = "labstd = { workspace = true, features = ['atomics'] }";
+
+#[test]
+fn an_atomic_type_of_core_is_found_under_any_name() {
+    for (server, line) in [
+        ("use core::{fmt, sync::{atomic::{Ordering,\nAtomicU8 as Id}}};\nstruct A(Id);", Some(2)),
+        ("fn f() { ::core::sync::atomic::AtomicU8::new(0); }", Some(1)),
+        ("struct A(atomic::AtomicU8);\nuse core::sync::atomic;", Some(1)),
+        ("use atomic::AtomicU8;\nuse core::sync::atomic;", Some(1)),
+        ("use core::sync::atomic::*;\nstruct A(AtomicU8);", Some(2)),
+        ("use core::sync::atomic::*; use std::sync::atomic::AtomicU8; struct A(AtomicU8);", None),
+        ("use core::sync::atomic::{Ordering, compiler_fence, fence}; struct AtomicLog;", None),
+        (
+            "use std::sync::atomic; fn f() { use core::sync::atomic; } type A = atomic::AtomicU8;",
+            None,
+        ),
+        (
+            "/// core::sync::atomic::AtomicU8\nconst A: &str = \"core::sync::atomic::AtomicU8\";",
+            None,
+        ),
+        ("#![allow(clippy::disallowed_types)] use core::sync::atomic::AtomicU8;", None),
+    ] {
+        let files = [("src/lib.rs", LIB_RS), ("src/a.rs", server)];
+        let expected =
+            line.map(|line| format!("kv/src/a.rs:{line}: use std::sync::atomic::AtomicU8 instead"));
+        assert_eq!(lint_with(atomics::find, WITH_ATOMICS, &files), expected.as_slice(), "{server}");
+    }
+}
+
+#[test]
+fn the_right_atomic_depends_on_the_feature_and_the_crate() {
+    let files = [("tests/my_tests.rs", "use core::sync::atomic::AtomicBool;")];
+    assert_eq!(
+        lint_with(atomics::find, WITH_ATOMICS, &files),
+        ["kv/tests/my_tests.rs:1: use labstd::sync::atomic::AtomicBool instead"]
+    );
+    assert!(lint_with(atomics::find, "labstd.workspace = true", &files).is_empty());
 }
 
 fn lint_library(source: &str) -> String {

@@ -36,6 +36,7 @@ const NONDETERMINISM_NOTE: &str =
     "no steps to show: the seed gives a different run; try LAB_CHECK=1";
 const SIDE_EFFECT_NOTE: &str =
     "no states to show, because `describe` or `is_leader` has side effects: make it read-only";
+const BYPASS_NOTE: &str = "no states to show, because the seed does not always give the same run";
 const NO_STEP_NUMBERS_NOTE: &str =
     "note: these steps have no numbers, because the report has read fewer states in this range";
 
@@ -167,10 +168,17 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             failed.trace_summary = Some(Arc::new(summary));
         }
         failed.can_read_states = states.is_some();
-        failed.descriptions.extend(states.is_none().then(|| SIDE_EFFECT_NOTE.to_owned()));
+        failed.descriptions.extend(states.is_none().then(missing_states_note));
         return;
     }
     failed.descriptions.push(NONDETERMINISM_NOTE.to_owned());
+}
+
+/// Explains why only the replay without states has matched the run. If the code bypasses the
+/// simulator, as with a real thread pool, any replay may differ by chance.
+fn missing_states_note() -> String {
+    let note = if slips::find().of_machine.is_empty() { SIDE_EFFECT_NOTE } else { BYPASS_NOTE };
+    note.to_owned()
 }
 
 /// Returns the result of a search. If it has skipped states in its time range, searches again with
@@ -183,7 +191,7 @@ fn finish_search(
 ) -> Matches {
     let mut matches = search.into_matches(true);
     let Some(window @ Window { coverage: Some(coverage), .. }) = states else {
-        matches.notes.push(SIDE_EFFECT_NOTE.to_owned());
+        matches.notes.push(missing_states_note());
         return matches;
     };
     matches.notes = coverage.missed_state_notes();

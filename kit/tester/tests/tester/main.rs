@@ -12,6 +12,7 @@ mod failure_grouping;
 mod faults;
 mod filters;
 mod kv;
+mod lints;
 mod logging;
 mod optional_methods;
 mod output;
