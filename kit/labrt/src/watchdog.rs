@@ -74,11 +74,13 @@ impl StuckKind {
 
 /// Suggests a fix for real blocking. `frames` are those of the program.
 fn suggest_fix(library: Option<&str>, frames: &str) -> String {
+    let site = backtrace::innermost_site(frames).filter(|site| !frame_owner::imports_labstd(site));
     if let Some(name) = library {
         format!("it must not wait in the crate {name}, which the simulator cannot see")
-    } else if backtrace::innermost_site(frames)
-        .is_some_and(|site| !frame_owner::imports_labstd(site))
-    {
+    } else if site.is_some_and(|site| site.contains("/mine.rs:") || site.contains("/mine/")) {
+        // A student's test in a crate of the kit. An edit of that crate's root would block updates.
+        "its file must use `labstd::` instead of `std::`".to_owned()
+    } else if site.is_some() {
         format!("its crate needs the line `{}`, or must not wait", frame_owner::LABSTD_IMPORT)
     } else {
         "it must wait only for the simulator's threads, locks, channels and clock".to_owned()
