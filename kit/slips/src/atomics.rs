@@ -44,7 +44,7 @@ fn needs_parsing(text: &str) -> bool {
     let may_lead_to_atomics = |statement: &str| {
         statement.contains("core") && ["sync", "*", " as "].iter().any(|it| statement.contains(it))
     };
-    text.contains("Atomic")
-        && text.split(';').any(may_lead_to_atomics)
-        && !text.contains(OPT_OUT_MARKER)
+    // This crate is not optimised, so a search for one letter is much faster than `contains`.
+    let names_atomic = text.match_indices('A').any(|(at, _)| text[at..].starts_with("Atomic"));
+    names_atomic && text.split(';').any(may_lead_to_atomics) && !text.contains(OPT_OUT_MARKER)
 }
