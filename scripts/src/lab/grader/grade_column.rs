@@ -17,7 +17,8 @@ const BRIGHTSPACE_MARKER: &str = " points grade <numeric maxpoints:";
 const DEFAULT_GRADE_HEADINGS: [&str; 4] = ["grade", "points", "score", "totalscore"];
 
 /// The normalized headings of columns that cannot have a maximum.
-const TEXT_HEADINGS: [&str; 6] = ["section", "status", "comment", "comments", "notes", "feedback"];
+const TEXT_HEADINGS: [&str; 8] =
+    ["section", "status", "comment", "comments", "notes", "feedback", "githubid", "role"];
 
 /// Normalized headings that identify a platform's file even if it has no maximum.
 const PLATFORM_HEADINGS: [&str; 7] = [
@@ -47,61 +48,129 @@ impl Column {
     pub(super) fn new(roster: &mut Roster, name: Option<&str>) -> Result<Self> {
         let headings = roster.table.headings();
         let width = headings.len();
-        let has_maximums = roster.max_points_row.is_some()
-            || headings.iter().any(|it| split_heading(it).is_some() || assignment_of(it).is_some());
-        let is_canvas = headings[0] == "Student" && headings.iter().any(|it| title(it) != it);
-        // Blackboard translates its headings, but always appends the column's number.
-        let is_export = has_maximums
-            || headings.iter().any(|it| it.contains("] |") || it.ends_with(" (Percentage)"))
-            || is_canvas
-            || headings.iter().any(|it| PLATFORM_HEADINGS.contains(&&*normalize(it)));
-        // A platform would turn a mistyped name into a new assignment.
-        let index = find_or_add(&mut roster.table, name, !has_maximums)?;
+        let needs_maximum = roster.max_points_row.is_some()
+            || headings.iter().any(|it| split_heading(it).is_some() || assignment_of(it).is_some())
+            || has_platform_headings(headings);
+        let index = match find(headings, name)? {
+            Some(index) => index,
+            None => add(roster, name.unwrap_or("Grade"))?,
+        };
+        let heading = roster.table.headings()[index].trim();
+        ensure!(
+            assignment_of(heading).is_none(),
+            "the column {heading:?} is for maximums: --column must name a column for the grades"
+        );
         let mut scales = BTreeMap::new();
         for &row in &roster.student_rows {
             let (text, display) = cell_max_points(roster, row, index);
             let scale = Scale::new(text, &roster.table)?;
             let checked = match (scale.maximum, &*display.to_lowercase()) {
-                (None, _) if is_export && index < width => Err("the roster gives no maximum"),
+                (None, _) if needs_maximum && index < width => Err("the roster gives no maximum"),
                 // Blackboard's manual does not say whether it imports points or percentages.
                 (_, "" | "score") | (Some(100.0), "percentage") => Ok(scale),
                 _ => Err("set its primary display to Score, and download it again"),
             };
             scales.insert(row, checked);
         }
-        Ok(Column { index, title: title(roster.table.headings()[index].trim()).to_owned(), scales })
+        Ok(Column { index, title: title(heading).to_owned(), scales })
     }
 }
 
-fn find_or_add(table: &mut Table, name: Option<&str>, may_add: bool) -> Result<usize> {
-    let headings = Vec::from_iter(table.headings().iter().map(|it| it.trim().to_lowercase()));
-    let mut found = Vec::from_iter(0..headings.len());
-    found.retain(|at| match name {
-        Some(name) => {
-            [&*headings[*at], title(&headings[*at])].contains(&&*name.trim().to_lowercase())
-        }
-        None => DEFAULT_GRADE_HEADINGS.contains(&&*normalize(&headings[*at])),
-    });
-    let has_scale = ["identifier", "scale"].iter().all(|word| headings.iter().any(|it| it == word));
+fn has_platform_headings(headings: &[String]) -> bool {
+    headings.iter().any(|it| {
+        let is_canvas = headings[0] == "Student" && it.ends_with(')') && title(it) != it;
+        // Blackboard translates its headings, but always appends the column's number.
+        let is_blackboard = it.contains("] |");
+        // Moodle's course gradebook has headings such as `Assignment: Lab 2 (Real)`.
+        let is_moodle = it.ends_with(" (Real)") || it.ends_with(" (Percentage)");
+        is_canvas || is_blackboard || is_moodle || PLATFORM_HEADINGS.contains(&&*normalize(it))
+    })
+}
+
+/// Finds the column with this heading, or else with this title.
+fn find(headings: &[String], name: Option<&str>) -> Result<Option<usize>> {
+    let lower = Vec::from_iter(headings.iter().map(|it| it.trim().to_lowercase()));
+    let has_scale = ["identifier", "scale"].iter().all(|word| lower.iter().any(|it| it == word));
     ensure!(!has_scale, "the assignment has a scale: set its grade type to points");
-    match found[..] {
-        [column] if Field::from_heading(&headings[column]).is_none() => Ok(column),
-        [] if may_add => {
-            for row in table.header..table.rows.len() {
-                table.get_mut(row, headings.len()).clear();
+    let is_wanted = |text: &str| match name {
+        Some(name) => text == name.trim().to_lowercase(),
+        None => DEFAULT_GRADE_HEADINGS.contains(&&*normalize(text)),
+    };
+    let mut found = Vec::from_iter((0..lower.len()).filter(|at| is_wanted(&lower[*at])));
+    if found.is_empty() {
+        for (at, heading) in lower.iter().enumerate() {
+            // On a platform, an assignment that is called `Points` is not the default.
+            if is_wanted(title(heading)) && (name.is_some() || split_brackets(heading).is_some()) {
+                found.push(at);
             }
-            let name = name.unwrap_or("Grade");
-            error_line!("the roster has no column {name:?}, so its copy gets one");
-            table.get_mut(table.header, headings.len()).push_str(name);
-            Ok(headings.len())
-        }
-        _ => {
-            let others = Vec::from_iter(
-                table.headings().iter().filter(|it| Field::from_heading(it).is_none()),
-            );
-            bail!("--column must name exactly one of {others:?}")
         }
     }
+    match found[..] {
+        [] => Ok(None),
+        [column] if Field::from_heading(&lower[column]).is_none() => Ok(Some(column)),
+        _ => bail!("--column must name exactly one of {:?}", choices(headings)),
+    }
+}
+
+/// Adds a column, unless its name may be a mistake. A platform would import it as a new assignment.
+fn add(roster: &mut Roster, name: &str) -> Result<usize> {
+    let headings = roster.table.headings();
+    let mut similar = choices(headings);
+    similar.retain(|heading| words(heading).contains(&words(title(name))));
+    if has_other_maximums(roster) || has_platform_headings(headings) && !similar.is_empty() {
+        let choices = if similar.is_empty() { choices(headings) } else { similar };
+        bail!(
+            "it has no column {name:?}: add an empty one to the file, or else --column must name \
+             exactly one of {choices:?}"
+        );
+    }
+    let mut message = format!("the roster has no column {name:?}, so its copy gets one");
+    if !similar.is_empty() {
+        message += &format!("; to fill one of {similar:?} instead, name it with --column");
+    }
+    error_line!("{message}");
+    let column = headings.len();
+    let table = &mut roster.table;
+    for row in table.header..table.rows.len() {
+        table.get_mut(row, column).clear();
+    }
+    table.get_mut(table.header, column).push_str(name);
+    Ok(column)
+}
+
+/// Returns whether the roster has a maximum for an existing column. In `ID,Name,Max Points`, the
+/// maximum has no column yet.
+fn has_other_maximums(roster: &Roster) -> bool {
+    let headings = roster.table.headings();
+    let has_grades = headings.iter().any(|it| DEFAULT_GRADE_HEADINGS.contains(&&*normalize(it)));
+    for (at, heading) in headings.iter().enumerate() {
+        let is_taken = match assignment_of(heading).as_deref() {
+            Some("") => has_grades || !headings[..at].last().is_none_or(|it| is_text(it)),
+            Some(_) => true,
+            None => split_heading(heading).is_some() || split_brackets(heading).is_some(),
+        };
+        if is_taken {
+            return true;
+        }
+    }
+    roster.max_points_row.is_some()
+}
+
+/// Returns whether a column cannot have a maximum.
+fn is_text(heading: &str) -> bool {
+    Field::from_heading(heading).is_some() || TEXT_HEADINGS.contains(&&*normalize(heading))
+}
+
+/// Returns the headings that `--column` may name.
+fn choices(headings: &[String]) -> Vec<&String> {
+    let is_choice = |it: &&String| Field::from_heading(it).is_none() && assignment_of(it).is_none();
+    headings.iter().filter(is_choice).collect()
+}
+
+/// Returns the words in lower case, each between spaces, so that `Lab 20` does not contain `Lab 2`.
+fn words(text: &str) -> String {
+    let spaced = text.to_lowercase().replace(|it: char| !it.is_alphanumeric(), " ");
+    spaced.split_whitespace().fold(" ".to_owned(), |all, word| all + word + " ")
 }
 
 /// Splits a heading that contains a maximum into title, maximum and Blackboard's display format.
@@ -120,7 +189,7 @@ fn title(heading: &str) -> &str {
     match (split_heading(heading), heading.rsplit_once(" (")) {
         (Some([title, ..]), _) => title,
         (_, Some((title, id))) if normalize(id).parse::<u64>().is_ok() => title,
-        _ => heading,
+        _ => split_brackets(heading).map_or(heading, |it| it.0),
     }
 }
 
@@ -141,15 +210,15 @@ fn cell_max_points(
         (_, Some([_, maximum, display])) => (maximum, display),
         _ => match max_points_column(table.headings(), column) {
             Some(at) => (table.get(row, at), ""),
-            None => (bracketed_maximum(&table.headings()[column]).unwrap_or(""), ""),
+            None => (split_brackets(&table.headings()[column]).map_or("", |it| it.1), ""),
         },
     }
 }
 
-/// Returns the number in a heading such as Sakai's `Lab 2 [100]`.
-fn bracketed_maximum(heading: &str) -> Option<&str> {
-    let (_, text) = heading.trim().strip_suffix(']')?.rsplit_once('[')?;
-    parse_number(text).map(|_| text)
+/// Splits a heading such as Sakai's `Lab 2 [100]` into title and maximum.
+fn split_brackets(heading: &str) -> Option<(&str, &str)> {
+    let (title, maximum) = heading.trim().strip_suffix(']')?.rsplit_once('[')?;
+    parse_number(maximum).map(|_| (title.trim_end(), maximum))
 }
 
 /// Finds the maximums of a grade column, unless they could belong to a different one.
@@ -165,11 +234,7 @@ fn max_points_column(headings: &[String], column: usize) -> Option<usize> {
     let [only] = found[..] else { return None };
     let is_own = match headings[..only].last() {
         Some(before) if is_named => normalize(before) != name,
-        Some(before) => {
-            Field::from_heading(before).is_some()
-                || TEXT_HEADINGS.contains(&&*normalize(before))
-                || DEFAULT_GRADE_HEADINGS.contains(&&*name)
-        }
+        Some(before) => is_text(before) || DEFAULT_GRADE_HEADINGS.contains(&&*name),
         None => true,
     };
     is_own.then_some(only)

@@ -129,6 +129,43 @@ fn the_scale_comes_from_the_grade_column_or_is_unclear() {
 }
 
 #[test]
+fn a_column_is_found_without_its_maximum_or_added_to_a_plain_file() {
+    let class = Class::new(&[("7.zip", "15")]);
+    for sheet in [
+        "ID,Lab 1 [50],lab[100],* Lab\n7,40,<50>,\n",
+        "ID,Lab [100],Lab\n7,,<15>\n",
+        "Student,ID,Quiz [10],Lab\nAnn,7,,<15>\n",
+        "ID,Max Points,Notes<,Lab>\n7,100,<,50>\n",
+        "ID,SIS User ID,Labs<,Lab>\n7,,<,15>\n",
+    ] {
+        class.assert_fills(&["--column", "Lab"], 0, sheet);
+    }
+    class.assert_fills(&[], 0, "ID,Grade [100]\n7,<50>\n");
+    class.assert_fills(&[], 0, "ID,Name,Max Points<,Grade>\n7,Ann,100<,50>\n");
+    class.assert_fills(&["--column", "Lab 2"], 0, "ID,Lab 2 draft<,Lab 2>\n7,<,15>\n");
+}
+
+#[test]
+fn a_similar_column_or_a_maximum_gets_no_grades() {
+    let class = Class::new(&[("7.zip", "15")]);
+    for (headings, column, choices) in [
+        ("Assignment: Lab 2 (Real),Lab 20 (Real)", "Lab 2", r#"["Assignment: Lab 2 (Real)"]"#),
+        ("Lab 2 (Letter),Last downloaded from this course", "lab 2", r#"["Lab 2 (Letter)"]"#),
+        ("SIS User ID,Lab 1 (70),Lab 2: Raft (71)", "Lab 2", r#"["Lab 2: Raft (71)"]"#),
+        ("Lab 2 [50],Lab 2 [100]", "Lab 2", r#"["Lab 2 [50]", "Lab 2 [100]"]"#),
+        ("Lab 1 [50]", "Lab 2", r#"["Lab 1 [50]"]"#),
+        ("Quiz,Max Points", "Lab 2", r#"["Quiz"]"#),
+        ("Max Points,Grade", "Lab 2", r#"["Grade"]"#),
+        ("Max Points", "max points", "is for maximums"),
+        ("Lab,Lab - Max Points", "Lab - Max Points", "is for maximums"),
+    ] {
+        let result = class.merge(format!("ID,{headings}\n7").as_bytes(), &["--column", column]);
+        let error = format!("{:#}", result.expect_err(headings));
+        assert!(error.contains(choices), "{error}");
+    }
+}
+
+#[test]
 fn the_same_flag_orders_only_its_two_attachments() {
     let [right, wrong] = ["abelann_501_90_lab-2.zip", "abelann_501_91_lab-1.zip"];
     let mut class = Class::new(&[(right, "30"), (wrong, "0")]);
