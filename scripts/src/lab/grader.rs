@@ -7,6 +7,7 @@
 //! | `uploads`, `owners` | keep the result of each upload, and decide which ones count |
 //! | `roster`, `gradebook`, `csv_table` | the list of students, and its copy with the grades |
 //! | `grade_column`, `roster_matches` | the scale of the grades, and the upload for each row |
+//! | `team_names` | which values of the roster's column `Team` name a team |
 //! | `audit` | checks that nobody is left out |
 //! | `build_workspace` | the workspace with the pristine tests, in which submissions are built |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
@@ -40,6 +41,7 @@ mod roster_matches;
 mod scheme;
 mod session;
 mod student_view;
+mod team_names;
 mod uploads;
 
 pub(super) use grade::{check, run as grade};

@@ -232,7 +232,7 @@ pub(super) struct Outputs {
     pub(super) reports: Option<PathBuf>,
 
     /// The students: the gradebook export of Blackboard, Canvas or Gradescope, Moodle's grading
-    /// worksheet, GitHub Classroom's roster, or a CSV file with a column ID, Email or File. It
+    /// worksheet, Classroom 50's roster, or a CSV file with a column ID, Email or File. It
     /// decides who owns each upload.
     #[arg(long, value_name = "FILE")]
     pub(super) roster: Option<PathBuf>,

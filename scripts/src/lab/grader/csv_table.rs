@@ -72,6 +72,11 @@ impl Table {
         &self.rows[self.header]
     }
 
+    /// Returns the index of the first column with this normalized heading.
+    pub(super) fn column(&self, heading: &str) -> Option<usize> {
+        self.headings().iter().position(|it| normalize(it) == heading)
+    }
+
     pub(super) fn get(&self, row: usize, column: usize) -> &str {
         self.rows[row].get(column).map_or("", |cell| cell.trim())
     }

@@ -70,7 +70,7 @@ pub(super) fn find(path: &Path, all: bool, ignored: &[&PathBuf]) -> Result<Downl
         folder = only.clone();
         paths = list_entries(&folder, ignored)?;
     }
-    let lists = [downloads::METADATA_FILE, downloads::METADATA_CSV];
+    let lists = [downloads::METADATA_FILE, downloads::METADATA_CSV, downloads::SCORES_CSV];
     paths.retain(|path| !lists.iter().any(|list| path.ends_with(list)));
     if paths.is_empty() {
         let path = printing::escaped_name(path);

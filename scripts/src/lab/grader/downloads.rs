@@ -20,6 +20,9 @@ pub(super) const METADATA_FILE: &str = "submission_metadata.yml";
 
 pub(super) const METADATA_CSV: &str = "submission_metadata.csv";
 
+/// The summary that Classroom 50 writes next to the repositories.
+pub(super) const SCORES_CSV: &str = "scores.csv";
+
 /// What Moodle writes after the student.
 pub(super) const MOODLE_MARKER: &str = "_assignsubmission_";
 

@@ -8,7 +8,7 @@ use printing::escaped_name;
 
 use super::csv_table::Table;
 use super::grade_column::{Cell, Column};
-use super::results::Results;
+use super::results::{Grade, Results};
 use super::roster::Roster;
 use super::roster_matches::{Match, Matches};
 use super::uploads::Upload;
@@ -55,12 +55,11 @@ impl Gradebook {
     /// Enters the grades into a copy of the roster.
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
-        let mut filled = FilledRoster {
-            table: self.roster.table.clone(),
-            messages: matches.unmatched.clone(),
-            is_complete: matches.unmatched.is_empty(),
-        };
+        let messages = [matches.unmatched.clone(), matches.team_warnings()].concat();
+        let is_complete = messages.is_empty();
+        let mut filled = FilledRoster { table: self.roster.table.clone(), messages, is_complete };
         let title = &self.column.title;
+        let mut all = self.roster.student_rows.len();
         let mut entered = 0;
         let mut totals = Vec::new();
         let mut scales = BTreeSet::new();
@@ -68,13 +67,19 @@ impl Gradebook {
             let student = self.roster.label(row);
             let found = matches.get(row);
             let reason = match (&found, scale) {
+                (Match::NoUpload, _) if self.roster.staff_rows.contains(&row) => {
+                    all -= 1;
+                    continue;
+                }
                 (Match::NoUpload, _) => "no upload".to_owned(),
                 (Match::Unclear(reason), _) => reason.clone(),
                 (_, Err(reason)) => format!("the scale of {title:?} is unclear: {reason}"),
-                (Match::Own(grade) | Match::Shared(grade), Ok(scale)) => {
+                (Match::Own(grade) | Match::Shared(grade, _), Ok(scale)) => {
                     let new = scale.format(grade);
-                    if matches!(found, Match::Shared(_)) {
-                        filled.messages.push(format!("{student} shares {new} from {}", grade.name));
+                    if let Match::Shared(Grade { name, .. }, team) = found {
+                        filled.messages.push(format!(
+                            "{student} shares {new} from {name} in the team {team:?}"
+                        ));
                     }
                     entered += usize::from(self.enter_grade(&mut filled, row, new));
                     totals.push(grade.of);
@@ -95,7 +100,6 @@ impl Gradebook {
             filled.is_complete = false;
         }
         let path = escaped_name(&self.path);
-        let all = self.roster.student_rows.len();
         filled.messages.extend(scales);
         filled.messages.push(format!("{path} has the grades of {entered} of {all} students"));
         filled

@@ -7,25 +7,11 @@ use anyhow::{Context, Result, ensure};
 
 use super::csv_table::{Table, normalize};
 use super::downloads::{self, CanvasFile, Platform, Student};
+use super::team_names;
 use super::uploads::Upload;
 
-/// What instructors write in the column `Team` for a student who has none, in lower case.
-const NO_TEAM_VALUES: &[&str] = &[
-    "-",
-    "--",
-    "–",
-    "—",
-    "?",
-    "na",
-    "n/a",
-    "#n/a",
-    "tbd",
-    "none",
-    "no team",
-    "unassigned",
-    "solo",
-    "individual",
-];
+/// The values of Classroom 50's column `role` for a teacher, a head TA and a TA.
+const STAFF_ROLES: [&str; 3] = ["teacher", "hta", "ta"];
 
 /// What a column says about a student.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,6 +51,10 @@ impl Field {
             _ => return None,
         })
     }
+
+    fn has_value(self, cell: &str) -> bool {
+        !(cell.is_empty() || self == Field::Team && team_names::means_no_team(cell))
+    }
 }
 
 /// A normalized cell.
@@ -76,7 +66,10 @@ pub(super) struct Roster {
     pub(super) student_rows: BTreeSet<usize>,
     /// Canvas's row with the maximum of each column.
     pub(super) max_points_row: Option<usize>,
-    fields: Vec<Option<Field>>,
+    /// The rows from which no upload is expected.
+    pub(super) staff_rows: BTreeSet<usize>,
+    /// Each field with the index of its column. One column may have two fields.
+    fields: Vec<(Field, usize)>,
     index: BTreeMap<IndexKey, BTreeSet<usize>>,
 }
 
@@ -120,26 +113,34 @@ impl Roster {
         let max_points_row = body
             .clone()
             .find(|row| table.rows[*row].iter().any(|it| normalize(it) == "pointspossible"));
-        let has_sis_id =
-            table.headings().iter().any(|it| matches!(&*normalize(it), "sisuserid" | "sisloginid"));
+        let has_sis_id = table.column("sisuserid").or(table.column("sisloginid")).is_some();
         if (max_points_row.is_some() || has_sis_id)
-            && let Some(column) = table.headings().iter().position(|it| normalize(it) == "id")
+            && let Some(column) = table.column("id")
         {
             fields[column] = Some(Field::CanvasId);
         }
+        let mut fields = Vec::from_iter((0..fields.len()).filter_map(|at| Some((fields[at]?, at))));
+        let mut staff_rows = BTreeSet::new();
+        if let Some(column) = classroom_50_login_column(&table) {
+            fields.push((Field::GitHubLogin, column));
+            if let Some(role) = table.column("role") {
+                let is_staff =
+                    |row: &usize| STAFF_ROLES.contains(&&*normalize(table.get(*row, role)));
+                staff_rows.extend(body.clone().filter(is_staff));
+            }
+        }
         let mut index: BTreeMap<_, BTreeSet<usize>> = BTreeMap::new();
         for row in body.filter(|row| Some(*row) != max_points_row) {
-            for (field, cell) in fields.iter().zip(&table.rows[row]) {
-                if let Some(field) = *field
-                    && !cell.trim().is_empty()
-                {
+            for &(field, column) in &fields {
+                let cell = table.get(row, column);
+                if field.has_value(cell) {
                     index.entry(index_key(field, cell)).or_default().insert(row);
                 }
             }
         }
         let student_rows = BTreeSet::from_iter(index.values().flatten().copied());
         ensure!(!student_rows.is_empty(), "it has no students");
-        Ok(Roster { table, student_rows, max_points_row, fields, index })
+        Ok(Roster { table, student_rows, max_points_row, staff_rows, fields, index })
     }
 
     /// Returns the name and the first id of a student, for messages.
@@ -150,19 +151,18 @@ impl Roster {
         words.join(", ")
     }
 
-    /// Returns the rows with the same `Team`, including this one.
+    pub(super) fn team_name(&self, row: usize) -> Option<&str> {
+        let [name] = self.cells(row, Field::Team)[..] else { return None };
+        Some(name)
+    }
+
+    /// Returns the rows with the same `Team`, including this one. The name may be doubtful.
     pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
-        match self.cells(row, Field::Team)[..] {
-            [team] if !NO_TEAM_VALUES.contains(&&*team.to_lowercase()) => {
-                let mut rows = self.lookup(&[Field::Team], team);
-                // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
-                rows.retain(|it| {
-                    self.cells(*it, Field::Team).concat().to_lowercase() == team.to_lowercase()
-                });
-                rows
-            }
-            _ => BTreeSet::new(),
-        }
+        let Some(name) = self.team_name(row) else { return BTreeSet::new() };
+        let mut rows = self.lookup(&[Field::Team], name);
+        // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
+        rows.retain(|it| self.team_name(*it).map(str::to_lowercase) == Some(name.to_lowercase()));
+        rows
     }
 
     /// Returns the owner of each upload, or of each of its submitters on Gradescope.
@@ -195,7 +195,10 @@ impl Roster {
             owners.push(vec![match (self.match_file(name), &on_platform) {
                 (Owner::Missing, _) => on_platform,
                 // The team shares its member's upload anyway, and the platform orders resubmissions.
-                (Owner::Team(rows, _), Owner::Student(row, _)) if rows == self.teammates(*row) => {
+                (Owner::Team(rows, _), Owner::Student(row, _))
+                    if rows == self.teammates(*row)
+                        && !self.team_name(*row).is_some_and(team_names::is_doubtful) =>
+                {
                     on_platform
                 }
                 (owner, _) => owner,
@@ -224,7 +227,7 @@ impl Roster {
 
     /// A file name may have Canvas's form by chance, so in a plain roster the name must agree too.
     fn match_canvas(&self, id: &str, file: &str) -> Owner {
-        if self.fields.contains(&Some(Field::CanvasId)) {
+        if self.has(Field::CanvasId) {
             return Owner::from_rows(self.lookup(&[Field::CanvasId], id), Some(Platform::Canvas));
         }
         let name =
@@ -244,10 +247,10 @@ impl Roster {
         Owner::from_rows(confirmed, Some(Platform::Canvas))
     }
 
-    /// Returns the `ASSIGNMENT-` of GitHub Classroom's repositories, and whether it is certain.
+    /// Returns the `ASSIGNMENT-` of the repositories on GitHub, and whether it is certain.
     /// Logins contain hyphens too, so this is the common prefix that gives the most uploads an owner.
     fn github_assignment<'a>(&self, uploads: &'a [Upload]) -> Option<(&'a str, bool)> {
-        if !self.fields.contains(&Some(Field::GitHubLogin)) {
+        if !self.has(Field::GitHubLogin) {
             return None;
         }
         let mut names = BTreeSet::from_iter(uploads.iter().map(|upload| &*upload.name));
@@ -346,7 +349,7 @@ impl Roster {
     fn match_moodle(&self, prefix: &str) -> Owner {
         let (name, number) = prefix.rsplit_once('_').unwrap_or((prefix, ""));
         let mut rows = self.lookup(&[Field::Id], &format!("Participant {number}"));
-        if self.fields.iter().any(|it| matches!(it, Some(Field::Group | Field::Team))) {
+        if self.has(Field::Group) || self.has(Field::Team) {
             // Older versions give each member a copy, named `GROUP-STUDENT`.
             rows.retain(|row| {
                 let own = self.name(*row);
@@ -398,10 +401,26 @@ impl Roster {
             .collect()
     }
 
-    fn cells(&self, row: usize, field: Field) -> Vec<&str> {
-        let columns = (0..self.fields.len()).filter(|at| self.fields[*at] == Some(field));
-        columns.map(|at| self.table.get(row, at)).filter(|cell| !cell.is_empty()).collect()
+    fn has(&self, field: Field) -> bool {
+        self.fields.iter().any(|it| it.0 == field)
     }
+
+    fn cells(&self, row: usize, field: Field) -> Vec<&str> {
+        let columns = self.fields.iter().filter(|it| it.0 == field);
+        columns.map(|it| self.table.get(row, it.1)).filter(|cell| field.has_value(cell)).collect()
+    }
+}
+
+/// Returns the column `username` if the roster is Classroom 50's, whose `github_id` is a number.
+/// In other files, `username` is the university's, and `GitHub ID` may hold the login.
+fn classroom_50_login_column(table: &Table) -> Option<usize> {
+    let id = table.column("githubid")?;
+    let mut ids = (table.header + 1..table.rows.len()).map(|row| table.get(row, id));
+    if table.column("githubusername").is_some() || ids.any(|it| it.starts_with(char::is_alphabetic))
+    {
+        return None;
+    }
+    table.column("username")
 }
 
 fn name_words(name: &str) -> BTreeSet<String> {

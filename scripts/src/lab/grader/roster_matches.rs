@@ -5,14 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::owners;
 use super::results::{Grade, Results};
 use super::roster::{Owner, Roster};
+use super::team_names;
 use super::uploads::Upload;
+
+/// How the instructor chooses one of a team's uploads.
+const TEAM_REMEDY: &str = "add --same EARLIER LATER for each upload that must not count";
 
 /// The outcome for one row.
 pub(super) enum Match<'a> {
     NoUpload,
     Own(&'a Grade),
-    /// The grade comes from the student's `Team`.
-    Shared(&'a Grade),
+    /// The grade comes from the student's `Team`, which has this name.
+    Shared(&'a Grade, &'a str),
     /// The instructor must decide, for this reason.
     Unclear(String),
 }
@@ -88,6 +92,7 @@ impl<'a> Matches<'a> {
 
     pub(super) fn get(&self, row: usize) -> Match<'a> {
         let Candidates { own, mut uncertain, removed_from, .. } = self.rows[row].clone();
+        let team = self.roster.team_name(row).unwrap_or_default();
         let mut all = own.clone();
         if own.is_empty() {
             if let Some(at) = removed_from {
@@ -101,6 +106,15 @@ impl<'a> Matches<'a> {
                 all.extend(&teammate.own | &teammate.team);
                 uncertain.extend(&teammate.uncertain);
             }
+            if self.has_doubtful_team(row) && !all.is_empty() {
+                if self.roster.staff_rows.contains(&row) {
+                    return Match::NoUpload;
+                }
+                return Match::Unclear(format!(
+                    "{team:?} may mean no team, so its rows share no upload: clear the cell in the \
+                     column Team, or rename the team"
+                ));
+            }
         }
         if !uncertain.is_empty() {
             let names = self.labels(&uncertain);
@@ -112,14 +126,62 @@ impl<'a> Matches<'a> {
         let results = Vec::from_iter(all.iter().map(|at| &self.uploads[*at].result));
         match results[..] {
             [] => Match::NoUpload,
-            [Ok(grade)] if own.is_empty() => Match::Shared(grade),
+            [Ok(grade)] if own.is_empty() => Match::Shared(grade, team),
             [Ok(grade)] => Match::Own(grade),
-            _ if own.is_empty() => Match::Unclear(format!("the team has {names}")),
+            _ if own.is_empty() => {
+                Match::Unclear(format!("the team {team:?} has {names}: {TEAM_REMEDY}"))
+            }
             _ if results.iter().any(|it| it.is_err()) => Match::Unclear(names),
             _ => {
                 Match::Unclear(format!("the order of {names} is unknown: add --same EARLIER LATER"))
             }
         }
+    }
+
+    /// Returns a warning for each team whose members get different grades, and for each team whose
+    /// own upload counts for none of them.
+    pub(super) fn team_warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        for &row in &self.roster.student_rows {
+            let Some(team) = self.roster.team_name(row) else { continue };
+            let members = self.roster.teammates(row);
+            if members.first() != Some(&row) || self.has_doubtful_team(row) {
+                continue;
+            }
+            let mut points = Vec::new();
+            let mut of_members = BTreeSet::new();
+            let mut unused = self.rows[row].team.clone();
+            for member in members {
+                if let Match::Own(grade) | Match::Shared(grade, _) = self.get(member) {
+                    points.push(grade.points);
+                }
+                let own = &self.rows[member].own;
+                of_members.extend(own);
+                unused.retain(|at| !own.is_empty() && !own.contains(at));
+            }
+            let names = self.labels(&of_members);
+            if points.iter().any(|it| *it != points[0]) {
+                warnings.push(format!(
+                    "warning: the members of the team {team:?} get different grades, from {names}: \
+                     {TEAM_REMEDY}, or clear their cells in the column Team"
+                ));
+            }
+            if !unused.is_empty() {
+                warnings.push(format!(
+                    "warning: {} counts for nobody, because the members of the team {team:?} have \
+                     {names}: {TEAM_REMEDY}",
+                    self.labels(&unused)
+                ));
+            }
+        }
+        warnings
+    }
+
+    /// Returns whether a row's `Team` may be a placeholder. An upload with that name, such as
+    /// `No Sleep.zip`, shows that it is a team.
+    fn has_doubtful_team(&self, row: usize) -> bool {
+        self.rows[row].team.is_empty()
+            && self.roster.team_name(row).is_some_and(team_names::is_doubtful)
     }
 
     fn labels(&self, uploads: &BTreeSet<usize>) -> String {

@@ -166,6 +166,63 @@ fn a_similar_column_or_a_maximum_gets_no_grades() {
 }
 
 #[test]
+fn the_same_flag_gives_a_team_one_grade() {
+    let files = [("a.zip", "10"), ("b.zip", "30")];
+    let filled = fill(&[&files], "ID,Team\na,Red\nb,red", &[]);
+    let warning = "warning: the members of the team \"Red\" get different grades, from a with 10 \
+                   points and b with 30 points: add --same EARLIER LATER";
+    assert!(filled.messages.iter().any(|it| it.starts_with(warning)), "{:?}", filled.messages);
+    let mut class = Class::new(&files);
+    let sheet = "ID,Team,Grade\na,Red,<30>\nb,Red,<30>\n";
+    class.assert_fills(&["--same", "a", "b"], 0, sheet);
+    class.grade(&[("Red.zip", "20")]);
+    class.assert_fills(&["--same", "a", "b"], 1, sheet);
+    let options = ["--same", "a", "Red", "--same", "b", "Red"];
+    class.assert_fills(&options, 0, &sheet.replace("30", "20"));
+}
+
+#[test]
+fn a_placeholder_for_a_team_shares_no_grade() {
+    for (values, cell, is_complete) in [
+        ("0|0.0|#REF!|#DIV/0!|#NAME?|#NV|Err:502|tba|N.A.|---|No group|not_yet", "", false),
+        ("(unassigned)|Unassigned students", "", false),
+        ("#N/A|No Team|unassigned|TBD|-", "", true),
+        ("10|#1|#A|#rust|No. 7|Notorious|Casino|🦀", "15", true),
+    ] {
+        for team in values.split('|') {
+            let filled = fill(&[&[("a.zip", "15")]], &format!("ID,Team\na,{team}\nb,{team}"), &[]);
+            let has_remedy = filled.messages.iter().any(|it| it.contains("rename the team"));
+            let actual = (filled.table.get(2, 2), filled.is_complete, has_remedy);
+            assert_eq!(actual, (cell, is_complete, !is_complete), "{team}");
+        }
+    }
+    Class::new(&[("solo.zip", "1")]).assert_fills(&[], 1, "ID,Team,Grade\na,solo,\nb,solo,\n");
+    let file = "a_51_90_lab.zip";
+    let sheet = format!("Canvas ID,Team,File,Grade\n51,0,{file},<1>\n52,0,{file},<1>\n");
+    Class::new(&[(file, "1")]).assert_fills(&[], 0, &sheet);
+}
+
+#[test]
+fn classroom_50_has_logins_and_staff() {
+    let download = [
+        ("ds-2027-raft-ann-lee/a.zip", "1"),
+        ("ds-2027-raft-lee/a.zip", "2"),
+        ("Lab_cy_attempt_2026-03-01-23-00-00_a.zip", "3"),
+        ("scores.csv", "username,first_name,last_name,email,section,score,max_score"),
+    ];
+    let roster = "username,first_name,last_name,email,section,github_id,role\n\
+        Ann-Lee,,,,,1,student\nlee,,,,,2,ta\ncy,,,,,3,\ndi,,,,,4,teacher\ned,,,,,,hta\n,,,f@x,,,\n";
+    let filled = fill(&[&download], roster, &[]);
+    assert_eq!([1, 2, 3, 4].map(|row| filled.table.get(row, 7)), ["1", "2", "3", ""]);
+    assert_eq!(filled.messages[0], "warning: f@x keeps the old value: no upload");
+    assert!(filled.is_complete && filled.messages[2].ends_with(" 3 of 4 students"));
+    for other in ["username,id", "username,GitHub ID", "username,github_username,github_id"] {
+        let filled = fill(&[&[("lab-2-al.zip", "1")]], &format!("role,{other}\nta,al,bo"), &[]);
+        assert_eq!(filled.messages[1], "warning: al keeps the old value: no upload", "{other}");
+    }
+}
+
+#[test]
 fn the_same_flag_orders_only_its_two_attachments() {
     let [right, wrong] = ["abelann_501_90_lab-2.zip", "abelann_501_91_lab-1.zip"];
     let mut class = Class::new(&[(right, "30"), (wrong, "0")]);

@@ -114,15 +114,19 @@ fn grade_and_audit(results: &mut Results, download: Download, limit: usize, seed
     assert_eq!(audit::find_missing(&download.inventory, results), [""; 0], "seed {seed}");
 }
 
-/// Checks each cell of a random Canvas roster with old grades, teams and second attachments.
-fn check_random_roster(below: &mut impl FnMut(usize) -> usize, seed: u64) {
+/// Checks each cell of a random Canvas roster with old grades, teams, placeholders for teams,
+/// and second attachments.
+fn check_random_roster(seed: u64) {
+    let mut below = seeded_rng(seed);
     let heading = ["Team", "Team", "Group"][below(3)];
     let keeps = below(3) == 0;
+    let doubtful = ["0", "#REF!", "TBA", "not assigned"][below(4)];
+    let has_equal_points = below(3) == 0;
     let mut roster = format!("Student,ID,{heading},Lab (7)\nPoints Possible,,,60\n");
     let mut files = Vec::new();
     let mut students = Vec::new();
     for (at, name) in ["ann", "bob", "cy", "dan", "eve"].into_iter().enumerate() {
-        let team = ["", "red", "blue"][below(3)];
+        let team = [["", "TBD"][below(2)], "red", "red", "blue", doubtful, doubtful][below(6)];
         let old = ["", "", "-", "0", "59.50", "EX"][below(6)];
         roster += &format!("{name},5{at},{team},{old}\n");
         // The uploads, and how many of them a later one replaces.
@@ -135,12 +139,16 @@ fn check_random_roster(below: &mut impl FnMut(usize) -> usize, seed: u64) {
         };
         let mut grades = Vec::new();
         for (late, title) in uploads {
-            let points = files.len() + 1;
-            files.push((format!("{name}_{late}5{at}_{points}_{title}.zip"), points.to_string()));
+            let number = files.len() + 1;
+            let points = if has_equal_points { 20 } else { number };
+            files.push((format!("{name}_{late}5{at}_{number}_{title}.zip"), points.to_string()));
             grades.push((2 * points).to_string());
         }
         students.push((name, team, old, grades.split_off(replaced)));
     }
+    // The team of the second student may have an upload with its name.
+    let named = Some(students[1].1).filter(|team| !["", "TBD"].contains(team) && below(3) == 0);
+    files.extend(named.map(|team| (format!("{team}.zip"), "20".to_owned())));
     let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
     let downloads = Vec::from_iter(files.rchunks(1 + below(files.len())));
     let filled =
@@ -148,19 +156,37 @@ fn check_random_roster(below: &mut impl FnMut(usize) -> usize, seed: u64) {
     let context = format!("seed {seed}: {files:?}\n{roster}{:#?}", filled.messages);
     let mut is_complete = true;
     for (row, (name, team, old, own)) in (2..).zip(&students) {
-        let mut grades = Vec::from_iter(own);
-        if own.is_empty() && heading == "Team" && !team.is_empty() {
-            grades.extend(students.iter().filter(|it| it.1 == *team).flat_map(|it| &it.3));
+        let is_named = named == Some(team);
+        let is_team = heading == "Team" && (is_named || ["red", "blue"].contains(team));
+        let members = Vec::from_iter(students.iter().filter(|it| it.1 == *team));
+        let of_members = Vec::from_iter(members.iter().flat_map(|it| &it.3).map(String::as_str));
+        let is_shared = is_team && own.is_empty();
+        let mut grades = Vec::from_iter(own.iter().map(String::as_str));
+        if is_shared {
+            grades.extend(&of_members);
+        }
+        if is_named && (is_shared || heading == "Group") {
+            grades.push("40");
         }
         is_complete &= grades.len() < 2;
+        if is_team {
+            let has_equal_grades = of_members.iter().all(|grade| *grade == of_members[0]);
+            let is_unused = is_named && members.iter().all(|it| !it.3.is_empty());
+            is_complete &= has_equal_grades && !is_unused;
+        } else if heading == "Team" && *team == doubtful && own.is_empty() {
+            is_complete &= of_members.is_empty();
+        }
         let (cell, message) = match (&grades[..], *old) {
-            ([new], "" | "-") => (new.as_str(), own.is_empty().then(|| format!("shares {new} "))),
+            ([new], "" | "-") => (*new, is_shared.then(|| format!("shares {new} "))),
             ([new], _) if keeps || *old == "EX" => (*old, Some(format!("{old} instead of {new}"))),
-            ([new], _) => (new.as_str(), Some(format!("from {old} to {new}"))),
+            ([new], _) => (*new, Some(format!("from {old} to {new}"))),
             _ => (*old, Some("keeps the old value".to_owned())),
         };
         assert_eq!(filled.table.get(row, 3), cell, "{name}, {context}");
         let mut lines = filled.messages.iter().filter(|line| line.contains(&format!("{name}, ")));
+        for line in lines.clone().filter(|line| line.contains(" shares ")) {
+            assert!(line.ends_with(&format!("in the team {team:?}")), "{name}, {context}");
+        }
         assert!(message.is_none_or(|it| lines.any(|line| line.contains(&it))), "{name}, {context}");
     }
     assert_eq!(filled.is_complete, is_complete, "{context}");
@@ -228,7 +254,13 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
                 assert_eq!(teams.count(), 1, "seed {seed}: a former teammate of {email} counts");
             }
         }
-        check_random_roster(&mut below, seed);
+    }
+}
+
+#[test]
+fn a_complete_gradebook_has_no_doubtful_grade_and_one_grade_for_each_team() {
+    for seed in 0..300 {
+        check_random_roster(seed);
     }
 }
 

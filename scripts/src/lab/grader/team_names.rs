@@ -1,0 +1,49 @@
+//! Distinguishes the name of a team from a placeholder in a roster's column `Team`.
+
+use super::csv_table::normalize;
+
+/// What instructors write for a student who has no team, in lower case.
+const NO_TEAM_VALUES: &[&str] = &[
+    "-",
+    "--",
+    "–",
+    "—",
+    "?",
+    "na",
+    "n/a",
+    "#n/a",
+    "tbd",
+    "none",
+    "no team",
+    "unassigned",
+    "solo",
+    "individual",
+];
+
+/// Returns whether a value means the same as an empty cell.
+pub(super) fn means_no_team(value: &str) -> bool {
+    NO_TEAM_VALUES.contains(&&*value.to_lowercase())
+}
+
+/// Returns whether a value may be either a placeholder or a name. For example, Excel's VLOOKUP
+/// writes `0` for an empty cell, but a class may also count its teams from 0.
+pub(super) fn is_doubtful(value: &str) -> bool {
+    let lower = value.to_lowercase();
+    let is_zero = value.replace(',', ".").parse() == Ok(0.0);
+    let mut words = lower.split(|it: char| !it.is_alphabetic());
+    // `No. 7` is a name.
+    let is_negation = !value.contains(char::is_numeric)
+        && words.any(|word| matches!(word, "no" | "not" | "unassigned"));
+    // A known placeholder may have different punctuation, such as `N.A.` or `---`.
+    let mut placeholders = NO_TEAM_VALUES.iter().chain(&["tba"]);
+    let is_placeholder =
+        value.is_ascii() && placeholders.any(|it| normalize(it) == normalize(value));
+    is_zero || is_negation || is_placeholder || is_spreadsheet_error(value)
+}
+
+/// Recognizes `#REF!`, its translations such as `#BEZUG!` and `#NV`, and LibreOffice's `Err:502`.
+fn is_spreadsheet_error(value: &str) -> bool {
+    let Some(code) = value.strip_prefix('#') else { return value.starts_with("Err:") };
+    let is_in_capitals = !code.contains(|it: char| it.is_lowercase() || it.is_numeric());
+    code.ends_with(['!', '?']) || is_in_capitals && code.len() > 1
+}
