@@ -60,12 +60,17 @@ impl Column {
             assignment_of(heading).is_none(),
             "the column {heading:?} is for maximums: --column must name a column for the grades"
         );
+        // A new column has no maximum, unless it takes over a column `Max Points`.
+        let may_have_maximum =
+            index < width || max_points_column(roster.table.headings(), index).is_some();
         let mut scales = BTreeMap::new();
         for &row in &roster.student_rows {
             let (text, display) = cell_max_points(roster, row, index);
             let scale = Scale::new(text, &roster.table)?;
             let checked = match (scale.maximum, &*display.to_lowercase()) {
-                (None, _) if needs_maximum && index < width => Err("the roster gives no maximum"),
+                (None, _) if needs_maximum && may_have_maximum => {
+                    Err("the roster gives no maximum")
+                }
                 // Blackboard's manual does not say whether it imports points or percentages.
                 (_, "" | "score") | (Some(100.0), "percentage") => Ok(scale),
                 _ => Err("set its primary display to Score, and download it again"),
@@ -117,13 +122,14 @@ fn add(roster: &mut Roster, name: &str) -> Result<usize> {
     let headings = roster.table.headings();
     let mut similar = choices(headings);
     similar.retain(|heading| words(heading).contains(&words(title(name))));
-    if has_other_maximums(roster) || has_platform_headings(headings) && !similar.is_empty() {
-        let choices = if similar.is_empty() { choices(headings) } else { similar };
-        bail!(
-            "it has no column {name:?}: add an empty one to the file, or else --column must name \
-             exactly one of {choices:?}"
-        );
+    if has_platform_headings(headings) && !similar.is_empty() {
+        bail!("it has no column {name:?}: --column must name exactly one of {similar:?}");
     }
+    ensure!(
+        !has_other_maximums(roster),
+        "it has no column {name:?}: add an empty one, or --column must name exactly one of {:?}",
+        choices(headings)
+    );
     let mut message = format!("the roster has no column {name:?}, so its copy gets one");
     if !similar.is_empty() {
         message += &format!("; to fill one of {similar:?} instead, name it with --column");

@@ -159,9 +159,10 @@ impl Roster {
     /// Returns the rows with the same `Team`, including this one. The name may be doubtful.
     pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
         let Some(name) = self.team_name(row) else { return BTreeSet::new() };
-        let mut rows = self.lookup(&[Field::Team], name);
+        let key = Some(team_names::key(name));
+        let mut rows = self.student_rows.clone();
         // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
-        rows.retain(|it| self.team_name(*it).map(str::to_lowercase) == Some(name.to_lowercase()));
+        rows.retain(|it| self.team_name(*it).map(team_names::key) == key);
         rows
     }
 

@@ -142,6 +142,7 @@ fn a_column_is_found_without_its_maximum_or_added_to_a_plain_file() {
     }
     class.assert_fills(&[], 0, "ID,Grade [100]\n7,<50>\n");
     class.assert_fills(&[], 0, "ID,Name,Max Points<,Grade>\n7,Ann,100<,50>\n");
+    class.assert_fills(&[], 1, "ID,Max Points<,Grade>\n8,100<,>\n7,<,>\n");
     class.assert_fills(&["--column", "Lab 2"], 0, "ID,Lab 2 draft<,Lab 2>\n7,<,15>\n");
 }
 
@@ -168,11 +169,13 @@ fn a_similar_column_or_a_maximum_gets_no_grades() {
 #[test]
 fn the_same_flag_gives_a_team_one_grade() {
     let files = [("a.zip", "10"), ("b.zip", "30")];
-    let filled = fill(&[&files], "ID,Team\na,Red\nb,red", &[]);
+    let filled = fill(&[&files], "ID,Team\na,Red\nb,red.", &[]);
     let warning = "warning: the members of the team \"Red\" get different grades, from a with 10 \
                    points and b with 30 points: add --same EARLIER LATER";
     assert!(filled.messages.iter().any(|it| it.starts_with(warning)), "{:?}", filled.messages);
     let mut class = Class::new(&files);
+    class.assert_fills(&[], 1, "ID,Team,Grade\na,Team 1,<10>\nb,Team  1.0,<30>\n");
+    class.assert_fills(&[], 0, "ID,Team,Grade\na,1/12,<10>\nb,11/2,<30>\n");
     let sheet = "ID,Team,Grade\na,Red,<30>\nb,Red,<30>\n";
     class.assert_fills(&["--same", "a", "b"], 0, sheet);
     class.grade(&[("Red.zip", "20")]);
