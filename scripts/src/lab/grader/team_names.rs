@@ -20,7 +20,7 @@ const NO_TEAM_VALUES: &[&str] = &[
     "individual",
 ];
 
-/// Returns what the spellings of one team have in common, such as `Red` and `red.`, or `1` and `1.0`.
+/// Returns the same text for the spellings of one team, such as `Red` and `red.`, or `1` and `1.0`.
 pub(super) fn key(name: &str) -> String {
     let name = name.trim_end_matches('.').trim_end_matches(".0");
     Vec::from_iter(name.split_whitespace()).join(" ").to_lowercase()
