@@ -26,3 +26,14 @@ fn maps_convert_in_both_directions() {
     let old: labrt::collections::HashMap<u8, u8> = map.clone().into();
     assert_eq!(HashMap::from(old), map);
 }
+
+/// crossbeam-channel needs a comma here, but programs for labrt may lack it.
+#[test]
+fn select_accepts_blocks_from_a_macro() {
+    macro_rules! receive_or {
+        ($rx:expr, $received:block, $otherwise:block) => {
+            labrt::select! { recv($rx) -> _ => $received default => $otherwise }
+        };
+    }
+    assert_eq!(receive_or!(labrt::channel::never::<()>(), { 1 }, { 2 }), 2);
+}
