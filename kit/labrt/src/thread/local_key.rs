@@ -1,8 +1,8 @@
 //! Thread-local values with the API of std.
 
 use std::cell::{Cell, RefCell};
-use std::fmt;
 use std::rc::Rc;
+use std::{fmt, ptr};
 
 use super::locals::{LocalValue, Locals};
 use crate::{real, sim};
@@ -39,8 +39,12 @@ macro_rules! thread_local {
     ) => {
         $(
             $(#[$attribute])*
-            $visibility static $name: $crate::thread::LocalKey<$type> =
-                $crate::thread::LocalKey::new(|| $init);
+            // As in std, the key is a constant, because an `impl` block cannot have a static.
+            $visibility const $name: $crate::thread::LocalKey<$type> =
+                $crate::thread::LocalKey::new(|| $init).with_identity({
+                    static IDENTITY: u8 = 0;
+                    &IDENTITY
+                });
         )*
     };
 }
@@ -50,6 +54,8 @@ macro_rules! thread_local {
 /// when it ends.
 pub struct LocalKey<T: 'static> {
     init: fn() -> T,
+    /// A static whose address identifies the key. A constant has no unique address of its own.
+    identity: Option<&'static u8>,
 }
 
 /// The error of [`LocalKey::try_with`]: the thread is ending and has already
@@ -78,7 +84,17 @@ impl<T: 'static> LocalKey<T> {
     /// Creates a key; for the macro.
     #[doc(hidden)]
     pub const fn new(init: fn() -> T) -> Self {
-        LocalKey { init }
+        LocalKey { init, identity: None }
+    }
+
+    /// Makes all copies of a key share their values; for the macro.
+    #[doc(hidden)]
+    pub const fn with_identity(self, identity: &'static u8) -> Self {
+        LocalKey { identity: Some(identity), ..self }
+    }
+
+    fn address(&'static self) -> usize {
+        self.identity.map_or(ptr::from_ref(self).addr(), |it| ptr::from_ref(it).addr())
     }
 
     /// Calls `body` with the value of the calling thread.
@@ -97,7 +113,7 @@ impl<T: 'static> LocalKey<T> {
     ///
     /// If the thread is ending and has already dropped the value.
     pub fn try_with<R>(&'static self, body: impl FnOnce(&T) -> R) -> Result<R, AccessError> {
-        let key = std::ptr::from_ref(self).addr();
+        let key = self.address();
         let value = match with_locals(|locals| locals.get(key)) {
             Some(Some(Some(value))) => value,
             Some(None) => {
@@ -112,7 +128,7 @@ impl<T: 'static> LocalKey<T> {
 
     /// Initializes the calling thread's value. Returns `value` if it was already initialized.
     fn initialize(&'static self, value: T) -> Option<T> {
-        let key = std::ptr::from_ref(self).addr();
+        let key = self.address();
         if with_locals(|locals| locals.get(key).is_none()) != Some(true) {
             return Some(value);
         }

@@ -184,6 +184,24 @@ fn every_thread_has_its_own_locals_and_drops_them() {
 }
 
 #[test]
+fn locals_may_be_associated_items() {
+    struct Server;
+
+    impl Server {
+        thread_local! {
+            static SENT: Cell<u8> = const { Cell::new(0) };
+            static LOST: Cell<u8> = const { Cell::new(0) };
+        }
+    }
+
+    run_case(|| {
+        Server::SENT.set(1);
+        assert_eq!(thread::spawn(|| Server::SENT.replace(2)).join().unwrap(), 0);
+        assert_eq!((Server::SENT.get(), Server::LOST.get()), (1, 0));
+    });
+}
+
+#[test]
 fn a_default_stack_has_room_for_large_values() {
     run_case(|| {
         let large = || std::hint::black_box(&mut [1_u8; 1900 << 10]).len();
