@@ -35,8 +35,10 @@ macro_rules! optional {
         #[allow(dead_code, unused_imports, reason = "the lab's type hides this one")]
         const SIZE: usize = {
             struct View;
+            // `use raft::*` would be ambiguous if the crate `raft` has a public module `raft`.
+            use $lab as __lab;
             {
-                use $lab::*;
+                use __lab::*;
                 ::core::mem::size_of::<View>()
             }
         };

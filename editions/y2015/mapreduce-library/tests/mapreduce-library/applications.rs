@@ -26,7 +26,7 @@ fn applications() -> [Option<Application>; 2] {
     const INVERTED_INDEX: Option<Application> = None;
     {
         // The crate's constants, if it has them, hide those above.
-        use mapreduce_library::*;
+        use ::mapreduce_library::*;
         [WORD_COUNT, INVERTED_INDEX].map(Option::from)
     }
 }
