@@ -23,6 +23,12 @@ crate::trace_events! {
 /// A save reuses the memory of the previous save. Copies of a persister share
 /// memory where possible. Each save records a trace event `persist` with both
 /// sizes. In virtual time, the bytes that a save writes count as [`work`].
+///
+/// ```
+/// # let persister = labrt::storage::Persister::new();
+/// persister.save(vec![1, 2], persister.snapshot()); // Keeps the snapshot.
+/// assert_eq!(persister.raft_state(), vec![1, 2]);
+/// ```
 #[derive(Debug, Default)]
 pub struct Persister {
     saved: Mutex<SavedState>,

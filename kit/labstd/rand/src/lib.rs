@@ -26,8 +26,6 @@ use rngs::ThreadRng;
 pub use generator::{Rng, Rng as RngCore, Rng as RngExt, SeedableRng};
 pub use real_rand::{CryptoRng, Fill, RngReader, TryCryptoRng, TryRng, distr, rand_core};
 
-pub use rng as thread_rng;
-
 /// The generators.
 pub mod rngs {
     pub use crate::generator::ThreadRng;
@@ -47,12 +45,23 @@ pub fn rng() -> ThreadRng {
     ThreadRng::default()
 }
 
+/// [`rng()`] in 0.8.
+// An editor would not offer a renamed import under its new name.
+pub fn thread_rng() -> ThreadRng {
+    rng()
+}
+
 /// Returns a new generator seeded from the run's generator.
 pub fn make_rng<R: SeedableRng>() -> R {
     R::from_entropy()
 }
 
-/// Returns a random value.
+/// Returns a random value. In a simulation, it comes from the seed.
+///
+/// ```
+/// # use labstd_rand as rand;
+/// let client_id: u64 = rand::random();
+/// ```
 pub fn random<T>() -> T
 where
     StandardUniform: Distribution<T>,

@@ -15,8 +15,9 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 /// Defines methods that may change the value.
 macro_rules! mutating_methods {
-    ($($method:ident($($argument:ident: $type:ty),*) -> $result:ty;)+) => {$(
-        #[doc = concat!("Like std's `", stringify!($method), "`.")]
+    ($name:ident: $($method:ident($($argument:ident: $type:ty),*) -> $result:ty;)+) => {$(
+        #[doc = concat!("Like std's [`", stringify!($method), "`](std::sync::atomic::",
+            stringify!($name), "::", stringify!($method), ").")]
         #[inline]
         #[track_caller]
         pub fn $method(&self, $($argument: $type,)* order: Ordering) -> $result {
@@ -30,8 +31,9 @@ macro_rules! mutating_methods {
 
 /// Defines an atomic type and its common methods. `unset` is the value of a cleared flag.
 macro_rules! define_atomic {
-    ($name:ident $(<$t:ident>)?, $value:ty $(, unset = $unset:literal)?) => {
-        #[doc = concat!("A `", stringify!($value), "` that threads share.")]
+    ($(#[$doc:meta])* $name:ident $(<$t:ident>)?, $value:ty $(, unset = $unset:literal)?) => {
+        #[doc = concat!(" A `", stringify!($value), "` that threads share.")]
+        $(#[$doc])*
         #[repr(transparent)]
         pub struct $name$(<$t>)?(real::$name$(<$t>)?);
 
@@ -64,7 +66,7 @@ macro_rules! define_atomic {
                 self.0.load(order)
             }
 
-            mutating_methods! {
+            mutating_methods! { $name:
                 store(value: $value) -> ();
                 swap(value: $value) -> $value;
                 compare_exchange(current: $value, new: $value, success: Ordering)
@@ -175,7 +177,7 @@ macro_rules! define_atomic {
 macro_rules! bit_ops_and_serde {
     ($name:ident, $value:ty) => {
         impl $name {
-            mutating_methods! {
+            mutating_methods! { $name:
                 fetch_and(value: $value) -> $value;
                 fetch_nand(value: $value) -> $value;
                 fetch_or(value: $value) -> $value;
@@ -203,7 +205,7 @@ macro_rules! atomic_integers {
         bit_ops_and_serde!($name, $value);
 
         impl $name {
-            mutating_methods! {
+            mutating_methods! { $name:
                 fetch_add(value: $value) -> $value;
                 fetch_sub(value: $value) -> $value;
                 fetch_max(value: $value) -> $value;
@@ -216,11 +218,19 @@ macro_rules! atomic_integers {
 atomic_integers!(AtomicI8(i8), AtomicI16(i16), AtomicI32(i32), AtomicI64(i64), AtomicIsize(isize));
 atomic_integers!(AtomicU8(u8), AtomicU16(u16), AtomicU32(u32), AtomicU64(u64), AtomicUsize(usize));
 define_atomic!(AtomicPtr<T>, *mut T);
-define_atomic!(AtomicBool, bool, unset = false);
+define_atomic! {
+    /// ```
+    /// # use labstd::sync::atomic::{AtomicBool, Ordering};
+    /// let is_dead = AtomicBool::new(false);
+    /// is_dead.store(true, Ordering::SeqCst);
+    /// assert!(is_dead.load(Ordering::SeqCst));
+    /// ```
+    AtomicBool, bool, unset = false
+}
 bit_ops_and_serde!(AtomicBool, bool);
 
 impl AtomicBool {
-    mutating_methods! {
+    mutating_methods! { AtomicBool:
         fetch_not() -> bool;
     }
 }
