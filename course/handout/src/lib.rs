@@ -31,7 +31,7 @@
 //! | `checkout` | line endings and permissions |
 //! | `links` | the links in the Markdown files |
 //! | `manifest`, `manifest_gen`, `lints` | read and make the `Cargo.toml` files |
-//! | `settings` | the build profile, Cargo aliases and lab dependencies |
+//! | `settings` | the build profile, Cargo aliases, lab dependencies and the editor's settings |
 //! | `facades` | labstd and the facades of other crates |
 //! | `cluster_stores` | the binaries behind `lab cluster` |
 //! | `record` | `.handout.json` |
@@ -148,7 +148,9 @@ fn run(options: &Options) -> Result<(), String> {
 
 /// Creates the folder, which must be outside of the kit, and new or empty.
 fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
-    match fs::read_dir(folder).map(|mut entries| entries.next().is_none()) {
+    // The Finder of macOS leaves this file in a folder that it has shown.
+    let is_of_finder = |entry: fs::DirEntry| entry.file_name() == ".DS_Store";
+    match fs::read_dir(folder).map(|mut entries| entries.all(|it| it.is_ok_and(is_of_finder))) {
         Ok(true) => {}
         Ok(false) => {
             let name = printing::escaped_name(folder).into_owned();
@@ -177,6 +179,7 @@ fn write_workspace(handout: &Handout, kit: &Path, folder: &Path) -> Result<Strin
     let (mut items, note) = handout.student_items(kit)?;
     settings::remove_service_test_deps(kit, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
+    settings::editor_settings(kit)?.write(folder)?;
     prune_lockfile(folder);
     Record::new(handout, &items, folder)?.write(folder)?;
     git::create(folder, record::FIRST_COMMIT_MESSAGE).map(|()| note)

@@ -26,6 +26,12 @@ const KIT_ONLY_CRATES: [&str; 5] = ["csv", "pulldown-cmark", "quick-xml", "sha2"
 /// The `cfg` condition of the grader's code in other modules.
 const GRADER_CFG: &str = "feature = \"grade\"";
 
+/// Marks an item that an editor must not offer to a student, although contributors need it.
+const HIDDEN_IN_WORKSPACE_ATTR: &str = "#[cfg_attr(false, doc(hidden))]\n";
+
+/// Hides an item from editors and from the compiler's suggestions, but not from `cargo doc`.
+const HIDDEN_ATTR: &str = "#[cfg_attr(not(doc), doc(hidden))]\n";
+
 /// Returns whether a file or module of the kit's packages is left out.
 pub(crate) fn is_omitted(path: &Path) -> bool {
     let module = path.with_extension("");
@@ -34,7 +40,7 @@ pub(crate) fn is_omitted(path: &Path) -> bool {
 }
 
 /// Strips a source file's unit tests and its declarations of omitted modules, whose missing files
-/// would make `cargo fmt` fail.
+/// would make `cargo fmt` fail. Hides the items that have [`HIDDEN_IN_WORKSPACE_ATTR`].
 pub(crate) fn strip_source(path: &Path, text: &str) -> String {
     let mut kept = String::new();
     // The attributes and the documentation of the next item.
@@ -42,7 +48,7 @@ pub(crate) fn strip_source(path: &Path, text: &str) -> String {
     let mut follows_removal = false;
     for line in text.split_inclusive('\n') {
         if line.starts_with("#[") || line.starts_with("///") {
-            above += line;
+            above += if line == HIDDEN_IN_WORKSPACE_ATTR { HIDDEN_ATTR } else { line };
             continue;
         }
         let item = if line.starts_with("pub") { line.rsplit_once(" mod ") } else { None };

@@ -34,6 +34,13 @@ fn invalid_input_gives_a_one_line_error() {
     assert_eq!(fs::read_dir(&full).unwrap().count(), 1);
 }
 
+#[test]
+fn folder_that_the_finder_has_shown_is_still_empty() {
+    let scratch = tempfile::tempdir().unwrap();
+    fs::write(scratch.path().join(".DS_Store"), "").unwrap();
+    assert_eq!(run_handout(scratch.path(), "--lab raft"), (Some(0), String::new()));
+}
+
 #[cfg(unix)]
 #[test]
 fn unwritable_folder_is_reported() {

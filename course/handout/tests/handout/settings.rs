@@ -75,6 +75,19 @@ fn the_profile_names_only_packages_of_the_smallest_workspace() {
     }
 }
 
+/// macOS 27 may refuse to load a stripped macro. Only an unstable option shows what Cargo strips.
+#[test]
+fn procedural_macros_are_not_stripped() {
+    let workspace = Workspace::new("--lab kvraft");
+    let mut cargo = std::process::Command::new("cargo");
+    cargo.args(["build", "-p=raft", "--unit-graph", "-Zunstable-options"]);
+    let output = cargo.env("RUSTC_BOOTSTRAP", "1").current_dir(workspace.root()).output().unwrap();
+    let graph: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let mut units = graph["units"].as_array().unwrap().iter();
+    let derive = units.find(|unit| unit["target"]["name"] == "serde_derive").unwrap();
+    assert_eq!(derive["profile"]["strip"]["resolved"], "None");
+}
+
 #[test]
 fn an_update_adds_log_and_aliases_to_edited_files() {
     let workspace = Workspace::new("--lab kvraft");
@@ -130,6 +143,20 @@ fn an_update_adds_the_ignore_file_unless_the_student_has_one() {
     fs::remove_file(workspace.root().join(".ignore")).unwrap();
     workspace.update("");
     assert_eq!(workspace.read(".ignore"), fresh);
+}
+
+#[test]
+fn editor_settings_are_in_the_handbook_and_belong_to_the_student() {
+    const SETTINGS: &str = ".vscode/settings.json";
+    let workspace = Workspace::new("--lab kvraft");
+    let block = format!("```json\n{}```", workspace.read(SETTINGS));
+    assert!(workspace.read("book/src/daily-work.md").contains(&block), "{block}");
+    workspace.write(SETTINGS, "{}");
+    workspace.update("");
+    assert_eq!(workspace.read(SETTINGS), "{}");
+    fs::remove_file(workspace.root().join(SETTINGS)).unwrap();
+    workspace.update("");
+    assert!(!workspace.has(SETTINGS));
 }
 
 #[test]
