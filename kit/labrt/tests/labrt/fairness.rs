@@ -2,6 +2,7 @@
 //! documentation. A program that can deadlock with parking_lot or crossbeam-channel must also
 //! deadlock in virtual mode.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -14,6 +15,9 @@ use crate::modes::{MS, in_all_modes, in_real_mode, simulate};
 
 /// The maximum number of hand-overs while one thread waits.
 const MAX_HAND_OVERS: u32 = 64;
+
+/// Lets other threads start to wait, but is too short to entitle them to the next unlock.
+const SHORT_HOLD: Duration = Duration::from_micros(200);
 
 /// The number of seeds within which a possible deadlock must happen.
 const MAX_SEEDS: u64 = 1000;
@@ -70,7 +74,7 @@ fn longest_wait<R: Clone + Send + 'static>(
     let (mut waiting, mut greedy) = (Vec::new(), Vec::new());
     hold(resource, &mut || {
         waiting.extend((0..threads).map(|_| start(1)));
-        thread::sleep(MS);
+        thread::sleep(SHORT_HOLD);
         greedy.extend((0..threads).map(|_| start(100)));
     });
     let longest = waiting.into_iter().map(|thread| thread.join().unwrap()).max();
@@ -82,6 +86,68 @@ fn longest_wait<R: Clone + Send + 'static>(
 fn a_mutex_starves_nobody() {
     assert_no_starvation(&[8, 30], Arc::<Mutex<()>>::default, |mutex, body| {
         let _guard = mutex.lock();
+        body();
+    });
+}
+
+/// Returns the order in which threads 0 to 3 get a lock. They ask for it in turn while thread 4
+/// holds it. That thread unlocks after `time`, and immediately locks again.
+fn order_of_holders<R: Default + Sync + 'static>(
+    seed: u64,
+    time: Duration,
+    hold: fn(&R, usize, &mut dyn FnMut()),
+) -> Vec<usize> {
+    let run = simulate(seed, move || {
+        let (lock, order) = (&R::default(), &AtomicU32::new(0));
+        let take_turn = move |number| {
+            let mut turn = 0;
+            hold(lock, number, &mut || turn = order.fetch_add(1, Relaxed));
+            (turn, number)
+        };
+        let mut turns = thread::scope(|scope| {
+            let mut waiters = Vec::new();
+            hold(lock, 4, &mut || {
+                for number in 0..4 {
+                    waiters.push(scope.spawn(move || take_turn(number)));
+                    thread::sleep(SHORT_HOLD / 4);
+                }
+                thread::sleep(time);
+            });
+            let mut turns = vec![take_turn(4)];
+            turns.extend(waiters.into_iter().map(|waiter| waiter.join().unwrap()));
+            turns
+        });
+        turns.sort_unstable();
+        turns.into_iter().map(|(_, number)| number).collect()
+    });
+    run.result.unwrap()
+}
+
+fn assert_fair_only_after_a_millisecond<R: Default + Sync + 'static>(
+    hold: fn(&R, usize, &mut dyn FnMut()),
+) {
+    let mut first_holders = BTreeSet::new();
+    for seed in 0..100 {
+        assert_eq!(order_of_holders(seed, MS, hold), [0, 1, 2, 3, 4], "seed {seed}");
+        first_holders.insert(order_of_holders(seed, MS / 2, hold)[0]);
+    }
+    assert_eq!(first_holders.len(), 5, "after a short wait, any thread may be first");
+}
+
+#[test]
+fn a_mutex_is_fair_only_after_a_millisecond() {
+    assert_fair_only_after_a_millisecond(|mutex: &Mutex<()>, number, body| {
+        let _guard = if number == 1 { mutex.try_lock_for(100 * MS).unwrap() } else { mutex.lock() };
+        body();
+    });
+}
+
+#[test]
+fn a_reader_writer_lock_is_fair_only_after_a_millisecond() {
+    assert_fair_only_after_a_millisecond(|lock: &RwLock<()>, number, body| {
+        let _reader = (number == 0).then(|| lock.read());
+        let _upgradable = (number == 2).then(|| lock.upgradable_read());
+        let _writer = (number != 0 && number != 2).then(|| lock.write());
         body();
     });
 }

@@ -179,6 +179,23 @@ fn a_destructor_that_polls_forever_is_leaked() {
     });
 }
 
+/// The unwound waiter stays on the lock's wait list, so each unlock finds a starving thread.
+#[test]
+fn a_destructor_that_polls_a_contended_lock_is_leaked() {
+    assert_teardown(0, 1, |counter| {
+        let mutex = Arc::new(Mutex::new(false));
+        let (waited_for, polled) = (Arc::clone(&mutex), Arc::clone(&mutex));
+        thread::spawn(move || {
+            let _guard = mutex.lock();
+            thread::sleep(1000 * MS);
+        });
+        thread::sleep(MS);
+        thread::spawn(move || drop(waited_for.lock()));
+        drop_at_teardown(OnDrop(counter, move || while !*polled.lock() {}));
+        thread::sleep(2 * MS);
+    });
+}
+
 /// A destructor polls a flag that another thread's destructor sets.
 #[test]
 fn a_destructor_may_poll_until_another_runs() {

@@ -6,6 +6,7 @@ use std::time::Duration;
 mod atomics;
 mod channels;
 mod collections;
+mod fairness;
 mod guards;
 mod locks;
 mod once;
