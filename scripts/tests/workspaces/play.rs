@@ -248,7 +248,7 @@ fn ctrl_c_keeps_the_script_that_a_search_has_found() {
 fn dstest_and_explain_accept_saved_scenarios_and_unit_tests() {
     let bug = "raft-2b:5";
     let played = run("play raft raft/scenarios/figure-8.scenario -i", bug, "save lost");
-    check(played, 1, &["FAIL raft/scenarios/figure-8.scenario:21", "mine/lost.scenario"]);
+    check(played, 1, &["FAIL raft/scenarios/figure-8.scenario:23", "mine/lost.scenario"]);
     check(run("my_scenarios my_example --dev -n 2", "", ""), 0, &["4 runs, 0 failed"]);
     check(run("my_scenarios in_src_2A --dev -n 2 -o logs/own", bug, ""), 1, &["4 runs, 4 failed"]);
     check(run("explain raft:my_scenarios --seed 9 --seconds 8", bug, ""), 0, &["Figure 8"]);
