@@ -60,11 +60,12 @@ fn waiting_calls_X() {
             }
         };
         let join = |gid, name: &str| Call::Join(groups([(gid, &[name])]));
-        let rival = caller(1);
-        let gids = AtomicU64::new(1000);
-        let mut scene = WaitingCalls::new([&cluster], move |_, name| {
-            rival(join(gids.fetch_add(1, Relaxed), name));
+        let [rival, second_rival] = [(1, 1000), (2, 2000)].map(|(number, first_gid)| {
+            let (rival, gids) = (caller(number), AtomicU64::new(first_gid));
+            move |_, name: &str| rival(join(gids.fetch_add(1, Relaxed), name))
         });
+        let mut scene = WaitingCalls::new([&cluster], rival);
+        scene.add_second_rival(second_rival);
         let calls: [fn(Gid) -> Call; 4] = [
             |gid| Call::Join(groups([(100 + gid, &["x"])])),
             |gid| Call::Leave(vec![gid]),

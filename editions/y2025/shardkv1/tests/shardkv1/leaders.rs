@@ -91,13 +91,17 @@ fn waiting_calls_X() {
         let moving = key2shard(KEY);
         let mut owner = usize::from(config.shards[moving] == gids[1]);
         let groups = gids.map(|gid| h.group(gid));
-        let rival = h.client(1);
-        let mut scene = WaitingCalls::new(groups.iter().map(|group| &**group), move |g, text| {
-            let stays = |shard| shard != moving && config.shards[shard] == gids[g];
-            let mut keys = (0..).map(|number| format!("{text} {number}"));
-            let key = keys.find(|key| stays(key2shard(key)));
-            rival.create(&key.expect("each group has several shards"), "b");
+        let shards = config.shards;
+        let [rival, second_rival] = [h.client(1), h.client(2)].map(|rival| {
+            move |g: usize, text: &str| {
+                let stays = |shard| shard != moving && shards[shard] == gids[g];
+                let mut keys = (0..).map(|number| format!("{text} {number}"));
+                let key = keys.find(|key| stays(key2shard(key)));
+                rival.create(&key.expect("each group has several shards"), "b");
+            }
         });
+        let mut scene = WaitingCalls::new(groups.iter().map(|group| &**group), rival);
+        scene.add_second_rival(second_rival);
         let client = h.client(0);
         client.create(KEY, "first");
         scene.check_writes(client, &[Store::create]);
