@@ -8,6 +8,7 @@ use labrpc::{ClientEnd, Name, Network, Profile};
 use labrt::time::{self, Duration};
 use labrt::{Clock, thread};
 
+use crate::cluster::log_names;
 use crate::cluster::wiring::{Net, fresh_end};
 use crate::run::context::Context;
 use crate::run::locks::Shared;
@@ -99,6 +100,7 @@ impl TestNetwork {
         self.0.peers_by_id.with(|peers| {
             let first = peers.len();
             peers.resize(first + names.len(), names.into());
+            log_names::add_group(first..peers.len());
             first
         })
     }

@@ -22,12 +22,13 @@
 
 use std::collections::{BTreeSet, VecDeque};
 
-use labrpc::logging::{Filter, line};
+use labrpc::logging::Filter;
 use labrt::Clock;
 use labrt::time::Duration;
 use log::{LevelFilter, Log, Metadata, Record};
 use real_lazy_static::lazy_static;
 
+use crate::cluster::log_names;
 use crate::report::bundle::Tail;
 use crate::report::logger_conflict;
 use crate::run::allocator::outside_run;
@@ -96,6 +97,16 @@ fn since_start() -> Duration {
     labrt::time::peek().saturating_sub(START_TIME.get())
 }
 
+fn format_line(record: &Record<'_>) -> String {
+    let mut message = record.args().to_string();
+    if let Some(server) = labrt::thread::server().filter(|_| record.target() != "TEST") {
+        message = log_names::corrected(&message, server).unwrap_or(message);
+    }
+    let mut corrected = Record::builder();
+    corrected.metadata(record.metadata().clone());
+    labrpc::logging::line(since_start(), &corrected.args(format_args!("{message}")).build())
+}
+
 fn capture_line(bytes: &[u8]) {
     if labrt::replaying() {
         let t = since_start().as_nanos() as u64;
@@ -136,12 +147,12 @@ impl Log for TestLogger {
         let is_kept =
             if replaying { CAPTURES_REPLAY.get() } else { REAL_TIME_TAIL.with(|it| it.is_some()) };
         if is_kept {
-            let line = line(since_start(), record);
+            let line = format_line(record);
             outside_run(|| capture_line(line.as_bytes()));
         }
         let is_new = if replaying { !labrt::beside::is_repeated() } else { !IS_MUTED.get() };
         if is_new && (record.level() <= self.verbose || RUST_LOG.matches(record)) {
-            let line = line(since_start(), record);
+            let line = format_line(record);
             if self.prints_immediately {
                 printing::to_stderr(line);
             } else {
@@ -291,6 +302,7 @@ pub(crate) fn take_tail() -> Vec<u8> {
 /// Begins a run, and drops the lines of the previous run.
 pub(crate) fn start(options: &RunOptions) {
     PENDING_LINES.with(Vec::clear);
+    log_names::forget_groups();
     if options.config.clock == Clock::Real {
         REAL_TIME_TAIL.with(|tail| tail.as_mut().map(VecDeque::clear));
         START_TIME.with(|start| *start = labrt::time::peek());

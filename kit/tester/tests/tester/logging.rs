@@ -73,3 +73,34 @@ fn show_output_has_the_lines_of_a_test_that_passes() {
     let Some(output) = child.run(|| test("Test", |_| log::debug!("is shown"))) else { return };
     assert!(output.stdout.contains(" INFO is shown\n"), "{}", output.stdout);
 }
+
+#[test]
+fn with_several_groups_a_line_begins_with_the_server_of_its_thread() {
+    let Some(output) = ChildTest::new().env("VERBOSE", "1").arg("--nocapture").run(|| {
+        for (topic, groups) in [("SEVERAL", &["a-", "b-"][..]), ("ONE", &["a-"])] {
+            test("Test", move |ctx| {
+                let network = tester::TestNetwork::new(ctx, tester::Net::Reliable);
+                let start =
+                    |group| tester::Cluster::on(&network, group, 2, crate::counter::Counter::make);
+                let _clusters = Vec::from_iter(groups.iter().copied().map(start));
+                thread::on_behalf_of(Some(groups.len() * 2 - 1), || {
+                    for text in ["S1 leads", "S3 knows S2", "S1: votes for S0", "S0 lags", "S100-1"]
+                    {
+                        log::debug!(target: topic, "{text}");
+                    }
+                });
+            });
+        }
+    }) else {
+        return;
+    };
+    output.assert_contains(&[
+        " SEVERAL S3 leads\n",
+        " SEVERAL S3 knows S2\n",
+        " SEVERAL S3: votes for S0 (in this group, S0 is S2)\n",
+        " SEVERAL S3 S0 lags (in this group, S0 is S2)\n",
+        " SEVERAL S3 S100-1\n",
+        " ONE S1: votes for S0\n",
+        " ONE S0 lags\n",
+    ]);
+}
