@@ -211,13 +211,15 @@ impl Runner {
         })
     }
 
-    /// Runs a test for these seeds in one process, up to the first seed that fails.
+    /// Runs a test for these seeds in one process, up to the first seed that fails. Returns an error
+    /// if the test was built again since it was listed, because the runs may have tested either code.
     pub(crate) fn run(
         &self,
         test: &Test,
         seeds: Seeds,
         purpose: RunMode<'_>,
     ) -> io::Result<Outcome> {
+        test.check_build()?;
         let number = self.process_count.fetch_add(1, Ordering::Relaxed);
         let report = self.scratch.path().join(format!("{number}.json"));
         let output = self.scratch.path().join(format!("{number}.log"));
@@ -238,6 +240,7 @@ impl Runner {
         if let RunMode::Replay(_, bundles) | RunMode::CargoTest(bundles) = purpose {
             record::draft::remove_abandoned(bundles);
         }
+        test.check_build()?;
         if let Some((sandbox, capture)) = self.sandbox.as_ref().zip(capture) {
             exit.status = sandbox.inner_status(exit.status);
             if cause == ExitCause::Exited {

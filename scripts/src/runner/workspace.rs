@@ -1,7 +1,8 @@
 //! Finds the labs of a Cargo workspace, builds their test binaries and lists their tests.
 //!
 //! dstest calls Cargo once per batch and then runs the test binaries directly. So a run
-//! does not wait for Cargo, and you can edit the sources while a batch is running.
+//! does not wait for Cargo, and you can edit the sources while a batch is running. If you also
+//! build them again, the batch stops.
 
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
@@ -59,6 +60,8 @@ pub(crate) struct Test {
     pub(crate) env_vars: Variables,
     /// The hashes of the sources from which the binary was built.
     pub(crate) source_hashes: Code,
+    /// Detects a rebuild of the binary, unless that is in a tool's own target folder.
+    pub(crate) build: Option<Arc<built::Snapshot>>,
 }
 
 /// What runs a test.
@@ -85,6 +88,7 @@ impl Test {
             is_ignored: false,
             env_vars: Arc::new([]),
             source_hashes: Code::default(),
+            build: None,
         }
     }
 
@@ -95,6 +99,11 @@ impl Test {
             (Harness::Libtest, true) => vec![&self.path, "--exact", "--ignored"],
             (Harness::Custom(_), _) => Vec::new(),
         }
+    }
+
+    /// Fails if a rebuild has changed the code in the binary, or in a program that it starts.
+    pub(super) fn check_build(&self) -> std::io::Result<()> {
+        self.build.as_ref().map_or(Ok(()), |build| build.check())
     }
 
     /// Returns the name of the function: `figure_8_2C`.
@@ -355,7 +364,11 @@ impl Workspace {
         for (index, target, binary) in binaries {
             let env_vars = environments.get(&binary).cloned().unwrap_or_default();
             let code = codes.get(index).cloned().unwrap_or_default();
-            tests.extend(list_tests(&labs[index], &target, &binary, env_vars, code)?);
+            let lab = &labs[index];
+            let build = own.map(|_| Arc::new(built::Snapshot::take(&binary, &lab.code_folders)));
+            for test in list_tests(lab, &target, &binary, env_vars, code)? {
+                tests.push(Test { build: build.clone(), ..test });
+            }
         }
         Ok(tests)
     }

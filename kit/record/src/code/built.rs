@@ -8,10 +8,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use super::{dir_entries, hash_of, modified_time};
+use super::{dir_entries, hash_of, modified_time, sources};
 
 /// The source changes that a binary does not include.
 #[derive(Debug, Default, PartialEq)]
@@ -20,6 +21,59 @@ pub struct Changes {
     pub missed: Vec<PathBuf>,
     /// Whether a source was saved during or after the build.
     pub is_edited: bool,
+}
+
+/// The state of a build when a batch begins. A batch starts binaries by their paths, so after a
+/// rebuild it would test different code.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Snapshot {
+    binary: PathBuf,
+    labs: Vec<PathBuf>,
+    sources: FileTimes,
+    dep_infos: FileTimes,
+}
+
+type FileTimes = BTreeMap<PathBuf, Option<SystemTime>>;
+
+impl Snapshot {
+    /// Records the state of a test binary, and of the sources and programs in these lab folders.
+    pub fn take(binary: &Path, labs: &[PathBuf]) -> Self {
+        Snapshot {
+            binary: binary.to_owned(),
+            labs: labs.to_owned(),
+            sources: file_times(labs.iter().flat_map(|lab| sources(lab).into_keys())),
+            dep_infos: executable_dep_infos(binary, labs),
+        }
+    }
+
+    /// Checks that the binaries still have the same code. The compiler writes a dep-info file before
+    /// it replaces the binary, so a check after a run covers the whole run.
+    ///
+    /// # Errors
+    ///
+    /// If a source was edited, and the test binary or a program was built again.
+    pub fn check(&self) -> io::Result<()> {
+        let is_edited = self.sources.iter().any(|(file, time)| modified_time(file) != *time);
+        if is_edited && executable_dep_infos(&self.binary, &self.labs) != self.dep_infos {
+            return Err(io::Error::other(
+                "the code was edited and rebuilt while its tests were running, so this batch does \
+                 not count; run it again",
+            ));
+        }
+        Ok(())
+    }
+}
+
+fn file_times(files: impl IntoIterator<Item = PathBuf>) -> FileTimes {
+    files.into_iter().map(|file| (file.clone(), modified_time(&file))).collect()
+}
+
+/// Returns the dep-info files of a test binary, and of the programs of these labs.
+fn executable_dep_infos(binary: &Path, labs: &[PathBuf]) -> FileTimes {
+    let mut files = dep_info_files(binary.parent().unwrap_or(binary), labs);
+    files.retain(|file| file.with_extension(std::env::consts::EXE_EXTENSION).exists());
+    files.push(binary.with_extension("d"));
+    file_times(files)
 }
 
 /// Compares a test binary with the labs in these folders of the workspace at `root`.
@@ -136,6 +190,27 @@ mod tests {
         fs::write(path, text).unwrap();
         let time = SystemTime::UNIX_EPOCH + Duration::from_secs(seconds);
         File::options().append(true).open(path).unwrap().set_modified(time).unwrap();
+    }
+
+    #[test]
+    fn only_an_edit_with_a_rebuild_of_an_executable_ends_a_batch() {
+        let worker = format!("mrworker-2{}", std::env::consts::EXE_SUFFIX);
+        for (changed, is_same_code) in [
+            ("mr/src/lib.rs mr-3.d", true),
+            ("tests-1.d mrworker-2.d", true),
+            ("mr/src/lib.rs tests-1.d", false),
+            ("mr/src/bin/mrworker.rs mrworker-2.d", false),
+        ] {
+            let folder = tempfile::tempdir().unwrap();
+            let root = folder.path();
+            let built = ["tests-1.d", "mrworker-2.d", &worker, "mr-3.d", "libmr-3.rlib"];
+            for file in built.into_iter().chain(["mr/src/lib.rs", "mr/src/bin/mrworker.rs"]) {
+                write(&root.join(file), "", 10);
+            }
+            let snapshot = Snapshot::take(&root.join("tests-1"), &[root.join("mr")]);
+            changed.split(' ').for_each(|file| write(&root.join(file), "", 20));
+            assert_eq!(snapshot.check().is_ok(), is_same_code, "{changed}");
+        }
     }
 
     #[test]
