@@ -34,6 +34,8 @@ pub(crate) struct TestHistory {
     pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.
     pub(crate) is_outdated: bool,
+    /// Whether a run has passed, with any code.
+    pub(crate) has_ever_passed: bool,
     pub(crate) open_failure: Option<OpenFailure>,
 }
 
@@ -109,20 +111,25 @@ impl TestHistory {
         is_current: impl Fn(&Batch) -> bool,
     ) -> Self {
         let all: Vec<&Batch> = batches.into_iter().filter(|batch| batch.runs > 0).collect();
-        let mut own = Vec::from_iter(all.iter().filter(|batch| is_current(batch)));
+        let mut own = Vec::from_iter(all.iter().copied().filter(|batch| is_current(batch)));
         let is_outdated = own.is_empty();
         if let Some((last, earlier)) = all.split_last().filter(|_| is_outdated) {
             own.extend(earlier.iter().filter(|it| it.code.is_some() && it.code == last.code));
             own.push(last);
         }
-        let mut history = TestHistory {
+        TestHistory {
             name,
             is_outdated,
+            has_ever_passed: all.iter().any(|batch| batch.failed < batch.runs),
             open_failure: open_failure(&all),
-            ..TestHistory::default()
-        };
+            ..Self::total(own)
+        }
+    }
+
+    fn total<'a>(batches: impl IntoIterator<Item = &'a Batch>) -> Self {
+        let mut history = TestHistory::default();
         let mut failed_seeds = Vec::new();
-        for batch in own {
+        for batch in batches {
             let seed = batch.failures.first().map(|failure| &failure.seed);
             // Replays of the same failed seed count as one run.
             if batch.runs > 1 || seed.is_none_or(|seed| !failed_seeds.contains(&seed)) {
@@ -136,6 +143,11 @@ impl TestHistory {
 
     pub(crate) fn has_passed(&self) -> bool {
         self.runs > 0 && self.failed == 0
+    }
+
+    /// Returns whether a run has failed with the present code.
+    pub(crate) fn fails_now(&self) -> bool {
+        self.failed > 0 && !self.is_outdated
     }
 
     pub(crate) fn fails_with(&self, kind: FailureKind) -> bool {
@@ -164,7 +176,7 @@ fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
     let mut may_share = true;
     let mut open = Vec::new();
     for (at, batch) in batches.iter().enumerate() {
-        let mut seeds = batch.seeds_for_fix();
+        let mut seeds = seeds_for_fix(batch, batches);
         if seeds > 0 && needs_real_clock(&Test::new(&batch.package, &batch.test)) {
             seeds = REAL_TIME_RUNS_FOR_FIX;
             may_share = false;
@@ -180,6 +192,18 @@ fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
     Some(OpenFailure { failure: batch.failures[0].clone(), seeds, always_failed_with })
 }
 
+/// Returns the seeds that a fix of this batch's failure needs, given all runs with the same code.
+fn seeds_for_fix(batch: &Batch, all: &[&Batch]) -> u64 {
+    if batch.failed == 0 || batch.code.is_none() {
+        return batch.seeds_for_fix();
+    }
+    let total = TestHistory::total(all.iter().copied().filter(|it| it.code == batch.code));
+    let mut merged = batch.clone();
+    merged.runs = total.runs;
+    merged.failed = total.failed;
+    merged.seeds_for_fix().max(batch.seeds_for_fix())
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -188,8 +212,9 @@ mod tests {
         serde_json::from_value(serde_json::json!({"raft": version.to_string()})).unwrap()
     }
 
-    /// Each batch has a version of the code, its runs, and whether one of them has failed.
-    fn history(batches: &[(u8, u64, bool)], present: u8) -> TestHistory {
+    /// Returns what a store keeps. Each batch has a version of the code, its runs, and whether one of
+    /// them has failed.
+    fn stored(batches: &[(u8, u64, bool)]) -> Vec<Batch> {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("runs.jsonl");
         for &(version, runs, fails) in batches {
@@ -200,7 +225,11 @@ mod tests {
             new.workspace = Some("/labs".into());
             batch::save(&file, vec![new], &|_| true, None).unwrap();
         }
-        TestHistory::new(String::new(), &batch::load(&file), |batch| {
+        batch::load(&file)
+    }
+
+    fn history(batches: &[(u8, u64, bool)], present: u8) -> TestHistory {
+        TestHistory::new(String::new(), &stored(batches), |batch| {
             batch.code == Some(code_version(present))
         })
     }
@@ -224,7 +253,10 @@ mod tests {
         for (batches, seeds) in [
             (&[(1, 1, true), (2, 1, false)][..], Some(100)),
             (&[(1, 1, true), (2, 99, false), (2, 1, false)], Some(100)),
-            (&[(1, 1, true), (1, 500, false), (2, 1, false)], Some(100)),
+            (&[(1, 1, true), (1, 500, false), (2, 1, false)], Some(1000)),
+            (&[(1, 561, false), (1, 1, true), (2, 600, false)], Some(1000)),
+            (&[(1, 30, false), (1, 30, false), (1, 1, true), (2, 100, false)], Some(183)),
+            (&[(1, 60, false), (1, 1, true), (1, 1, true), (2, 183, false)], None),
             (&[(2, 500, false), (1, 1, true), (2, 1, false)], Some(100)),
             (&[(1, 50, true), (2, 1, true), (3, 100, false)], Some(150)),
             (&[(1, 9000, true), (2, 1000, false)], None),
@@ -233,6 +265,14 @@ mod tests {
             let open_failure = history(batches, 2).open_failure;
             assert_eq!(open_failure.map(|it| it.seeds), seeds, "{batches:?}");
         }
+    }
+
+    #[test]
+    fn the_runs_in_both_stores_show_how_rare_a_failure_is() {
+        let passes = stored(&[(1, 561, false), (2, 600, false)]);
+        let failure = stored(&[(1, 1, true), (2, 100, false)]);
+        let history = TestHistory::new(String::new(), passes.iter().chain(&failure), |_| false);
+        assert_eq!(history.open_failure.map(|it| it.seeds), Some(1000));
     }
 
     #[test]

@@ -29,6 +29,9 @@ pub const OF_SEEDS: &str = "lab-seeds";
 #[doc(hidden)]
 pub const MANY_SEEDS: u64 = 100;
 
+/// The number of seeds that confirms the fix of any failure, however rare.
+const MAX_SEEDS: u64 = 10 * MANY_SEEDS;
+
 /// The number of code versions whose failures are kept for each test. Bounds the store's size.
 const MAX_CODE_VERSIONS: usize = 32;
 
@@ -119,7 +122,7 @@ impl Batch {
             None | Some(FailureKind::Todo | FailureKind::NotRun) => 0,
             Some(_) => {
                 let seeds = self.runs.saturating_mul(3) / self.failed.max(1);
-                seeds.clamp(MANY_SEEDS, 10 * MANY_SEEDS)
+                seeds.clamp(MANY_SEEDS, MAX_SEEDS)
             }
         }
     }
@@ -149,16 +152,25 @@ impl Batch {
             return false;
         }
         let mut has_passed = false;
+        let mut has_failed = false;
         let mut is_unfixed = false;
         for batch in stored.iter().filter(|it| !it.code_differs(earlier)) {
             has_passed |= batch.failed < batch.runs;
+            has_failed |= batch.seeds_for_fix() > 0;
             is_unfixed |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
         }
         let is_intermittent = (1..self.runs).contains(&self.failed);
         let mut versions = Vec::from_iter(stored.iter().rev().map(|it| &it.code));
         versions.dedup();
         versions.truncate(MAX_CODE_VERSIONS);
-        let is_evidence = versions.contains(&&earlier.code) || has_passed && !is_intermittent;
+        let is_recent = versions.contains(&&earlier.code);
+        // All runs of some code decide how rare its failure is, and the other store may have more
+        // of them. So 100 passes do not replace one failure here, if 561 runs have passed there.
+        let shows_rate = has_failed || earlier.runs.saturating_mul(3) > self.runs.max(MANY_SEEDS);
+        if is_recent && shows_rate && self.runs < MAX_SEEDS {
+            return false;
+        }
+        let is_evidence = is_recent || has_passed && !is_intermittent;
         !(is_unfixed && is_evidence)
     }
 
