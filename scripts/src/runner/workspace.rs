@@ -61,7 +61,7 @@ pub(crate) struct Test {
     /// The hashes of the sources from which the binary was built.
     pub(crate) source_hashes: Code,
     /// Detects a rebuild of the binary, unless that is in a tool's own target folder.
-    pub(crate) build: Option<Arc<built::Snapshot>>,
+    pub(crate) build: Option<Arc<built::Timestamps>>,
 }
 
 /// What runs a test.
@@ -365,7 +365,7 @@ impl Workspace {
             let env_vars = environments.get(&binary).cloned().unwrap_or_default();
             let code = codes.get(index).cloned().unwrap_or_default();
             let lab = &labs[index];
-            let build = own.map(|_| Arc::new(built::Snapshot::take(&binary, &lab.code_folders)));
+            let build = own.map(|_| Arc::new(built::Timestamps::read(&binary, &lab.code_folders)));
             for test in list_tests(lab, &target, &binary, env_vars, code)? {
                 tests.push(Test { build: build.clone(), ..test });
             }

@@ -23,10 +23,10 @@ pub struct Changes {
     pub is_edited: bool,
 }
 
-/// The state of a build when a batch begins. A batch starts binaries by their paths, so after a
+/// The file times of a build when a batch begins. A batch starts binaries by their paths, so after a
 /// rebuild it would test different code.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Snapshot {
+pub struct Timestamps {
     binary: PathBuf,
     labs: Vec<PathBuf>,
     sources: FileTimes,
@@ -35,10 +35,10 @@ pub struct Snapshot {
 
 type FileTimes = BTreeMap<PathBuf, Option<SystemTime>>;
 
-impl Snapshot {
-    /// Records the state of a test binary, and of the sources and programs in these lab folders.
-    pub fn take(binary: &Path, labs: &[PathBuf]) -> Self {
-        Snapshot {
+impl Timestamps {
+    /// Reads the times of a test binary, and of the sources and programs in these lab folders.
+    pub fn read(binary: &Path, labs: &[PathBuf]) -> Self {
+        Timestamps {
             binary: binary.to_owned(),
             labs: labs.to_owned(),
             sources: file_times(labs.iter().flat_map(|lab| sources(lab).into_keys())),
@@ -207,9 +207,9 @@ mod tests {
             for file in built.into_iter().chain(["mr/src/lib.rs", "mr/src/bin/mrworker.rs"]) {
                 write(&root.join(file), "", 10);
             }
-            let snapshot = Snapshot::take(&root.join("tests-1"), &[root.join("mr")]);
+            let timestamps = Timestamps::read(&root.join("tests-1"), &[root.join("mr")]);
             changed.split(' ').for_each(|file| write(&root.join(file), "", 20));
-            assert_eq!(snapshot.check().is_ok(), is_same_code, "{changed}");
+            assert_eq!(timestamps.check().is_ok(), is_same_code, "{changed}");
         }
     }
 
