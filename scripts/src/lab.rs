@@ -9,7 +9,7 @@
 //! | `options` | the command line |
 //! | `cluster` | builds and starts the store of a lab |
 //! | `progress` | the state of each part, and the next step |
-//! | `torture` | the torture tests that the finished parts allow |
+//! | `torture` | the torture tests and twins that must pass, and the skipped ones |
 //! | `next` | runs the tests that decide the next step |
 //! | `grep` | searches the steps of the last failure |
 //! | `handin` | checks and packs a student's code |

@@ -14,7 +14,8 @@ use record::FailureKind;
 use record::code::sources;
 
 use super::Exit;
-use super::progress::{Progress, UnprovenFix};
+use super::progress::{Progress, Step, UnprovenFix};
+use super::torture::{Suite, SuiteKind};
 use crate::cargo::{self, BuildDirs};
 use crate::past_runs::{TestHistory, store};
 use crate::plural::pluralize;
@@ -40,8 +41,8 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     let progress = Progress::read(&root, &folders)?;
     let stop = StopFlag::on_signals()?;
     if skips {
-        let torture = progress.pending_torture().context("there is no torture test to skip")?;
-        if torture.failing().next().is_none() {
+        if progress.skippable_failures().is_empty() {
+            progress.pending_suite().context("there is no torture test or twin to skip")?;
             TestRound::new(&root, &folders, stop.clone(), false)?.run(&[])?;
         }
         Progress::read(&root, &folders)?.skip_failures()?;
@@ -151,26 +152,29 @@ impl<'a> TestRound<'a> {
                 }
             }
         }
-        Ok(Progress::read(self.root, self.folders)?.next_step())
+        Ok(Progress::read(self.root, self.folders)?.advice())
     }
 
     /// Runs the tests that come next. Returns whether there were some, and all have passed.
     fn run_next_tests(&mut self, progress: &Progress, first: &[&str]) -> Result<bool> {
-        if let Some(torture) = progress.pending_torture() {
-            let package = &torture.package;
-            let mut tests =
-                self.untried_tests(package, torture.tests.iter().filter(|it| it.needs_rerun()));
-            // Those that have passed come last: the new part or a fix may have broken them.
-            tests.sort_by_key(|test| test.has_passed());
-            let is_due = tests.first().is_some_and(|test| !test.has_passed());
-            return Ok(is_due && self.run_tests(package, &tests, "torture test")?);
+        let mut step = progress.next_step();
+        // A `todo!` in a new part needs no debugging, so the finished parts are still tested.
+        if step.failures().iter().all(|(test, _)| test.fails_with(FailureKind::Todo))
+            && matches!(step, Step::Part(_))
+        {
+            step = progress.open_work();
         }
-        let mut fixes = progress.unproven_fixes();
-        fixes.retain(|it| {
-            self.tried.insert((it.package.to_owned(), it.test.name.clone(), it.seeds))
-        });
-        if !fixes.is_empty() {
-            return self.check_fixes(&fixes);
+        match step {
+            Step::Suite(suite) => return self.run_suite(suite),
+            Step::CheckFixes(mut fixes) => {
+                fixes.retain(|it| {
+                    self.tried.insert((it.package.to_owned(), it.test.name.clone(), it.seeds))
+                });
+                if !fixes.is_empty() {
+                    return self.check_fixes(&fixes);
+                }
+            }
+            Step::Part(_) | Step::AllDone => {}
         }
         if self.watching {
             for package in first.iter().copied().chain(progress.next_package()) {
@@ -183,6 +187,20 @@ impl<'a> TestRound<'a> {
             }
         }
         Ok(false)
+    }
+
+    fn run_suite(&mut self, suite: &Suite) -> Result<bool> {
+        let package = &suite.package;
+        let mut tests =
+            self.untried_tests(package, suite.tests.iter().filter(|it| it.needs_rerun()));
+        // Those that have passed come last: the new part or a fix may have broken them.
+        tests.sort_by_key(|test| test.has_passed());
+        let is_due = tests.first().is_some_and(|test| !test.has_passed());
+        let kind = match suite.kind {
+            SuiteKind::Twins => "twin",
+            SuiteKind::Torture => "torture test",
+        };
+        Ok(is_due && self.run_tests(package, &tests, kind)?)
     }
 
     fn untried_tests<'t>(

@@ -23,11 +23,14 @@ pub(super) enum Subcommands {
     Status,
     /// Show the next step: what to read, and which command to run. After a finished part, first
     /// run the torture tests that need no other part.
+    ///
+    /// A known failure of the present code comes first. A fix must pass 100 to 1,000 seeds. Tests
+    /// that failed in every run of the same code probably had one bug, so they share 100 new seeds.
     Next {
         /// Run the tests of the next step too, and again after each save.
         #[arg(long)]
         watch: bool,
-        /// Go on without the torture tests that fail now.
+        /// Go on without the torture tests, or the simulated versions (twins) of tests, that fail now.
         #[arg(long)]
         skip: bool,
     },

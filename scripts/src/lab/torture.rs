@@ -1,4 +1,4 @@
-//! Tracks the torture (`_X`) tests that a student's finished parts unlock, and the skipped ones.
+//! Tracks the tests beyond the course's that `lab next` asks for, and the skipped ones.
 
 use std::fs;
 use std::io::Write;
@@ -13,8 +13,17 @@ use crate::past_runs::TestHistory;
 /// The file in Cargo's target folder that has a line for each skipped test.
 const SKIP_LIST_FILE: &str = "lab-skipped";
 
-/// The torture tests of a lab that need only its finished parts.
-pub(super) struct TortureSuite {
+#[derive(Clone, Copy)]
+pub(super) enum SuiteKind {
+    /// The simulated versions of the course's tests, as far as they have failed.
+    Twins,
+    /// The torture (`_X`) tests that need only the finished parts.
+    Torture,
+}
+
+/// Tests of a lab that must pass before the next part, unless the student skips them.
+pub(super) struct Suite {
+    pub(super) kind: SuiteKind,
     pub(super) lab: &'static Lab,
     /// The package in this workspace.
     pub(super) package: String,
@@ -23,7 +32,11 @@ pub(super) struct TortureSuite {
     pub(super) skipped: Vec<TestHistory>,
 }
 
-impl TortureSuite {
+impl Suite {
+    pub(super) fn new(kind: SuiteKind, lab: &'static Lab, package: &str) -> Self {
+        Suite { kind, lab, package: package.to_owned(), tests: Vec::new(), skipped: Vec::new() }
+    }
+
     /// Returns the tests that have failed or have never run. A test that has passed stays passed
     /// after a change, or else each change would repeat all tests.
     pub(super) fn pending(&self) -> impl Iterator<Item = &TestHistory> {
@@ -32,7 +45,7 @@ impl TortureSuite {
 
     /// Returns the tests that fail with the present code.
     pub(super) fn failing(&self) -> impl Iterator<Item = &TestHistory> {
-        self.tests.iter().filter(|test| test.failed > 0 && !test.is_outdated)
+        self.tests.iter().filter(|test| test.fails_now())
     }
 }
 
@@ -51,9 +64,12 @@ impl SkipList {
         SkipList { file, workspace: escaped_name(root).into_owned(), text }
     }
 
-    /// Returns whether a test is skipped while this number of parts is finished.
-    pub(super) fn contains(&self, package: &str, test: &str, finished: usize) -> bool {
-        let own = self.entry_key(package, test);
+    /// Returns whether a test has failed, and is skipped while this number of parts is finished.
+    pub(super) fn contains(&self, package: &str, test: &TestHistory, finished: usize) -> bool {
+        if test.failed == 0 {
+            return false;
+        }
+        let own = self.entry_key(package, &test.name);
         let mut lines = self.text.lines().filter_map(|line| line.split_once(' '));
         lines.any(|(then, line)| line == own && then.parse().is_ok_and(|then| finished <= then))
     }
