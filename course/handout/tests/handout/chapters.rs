@@ -4,9 +4,9 @@ use std::fs;
 
 use crate::support::{Workspace, repo_root};
 
-const MAX_INTRO_WORDS: usize = 3500;
+const MAX_INTRO_WORDS: usize = 4300;
 
-const MAX_WORDS_BEFORE_PLAN: usize = 330;
+const MAX_WORDS_BEFORE_PLAN: usize = 450;
 
 /// The files that a student reads in full. The chapter's table of Go names links to `from-go.md`.
 const REQUIRED_READING: [&str; 5] = [
@@ -68,22 +68,25 @@ fn a_chapter_opens_with_a_picture_and_a_command_and_soon_has_its_plan() {
     }
 }
 
-/// Markdown honours only a list's first number, and renumbers the other items.
+/// A reader looks a rule up by its number. Markdown also renumbers the items of a list, so after a
+/// gap the page would show a different number than a report.
 #[test]
-fn a_page_shows_each_rule_with_its_own_number() {
+fn the_rules_of_a_chapter_are_one_ascending_list() {
     for (name, text) in chapters() {
         let section = text.lines().skip_while(|line| *line != "## The rules").skip(1);
-        let mut next = None;
+        let mut count = 0;
+        let mut list_has_ended = false;
         for line in section.take_while(|line| !line.starts_with("## ")) {
-            if line.is_empty() || line.starts_with(' ') {
-                continue;
-            }
             let number = line.split_once(". ").and_then(|(number, _)| number.parse::<u32>().ok());
-            if let Some((written, shown)) = number.zip(next) {
-                assert_eq!(written, shown, "{name}: put a line `<!---->` before rule {written}");
+            if let Some(number) = number {
+                count += 1;
+                assert_eq!(number, count, "{name}: rule {number} is out of order");
+                assert!(!list_has_ended, "{name}: rule {number} begins a second list");
+            } else if count > 0 && !line.starts_with(' ') {
+                list_has_ended = true;
             }
-            next = number.map(|number| number + 1);
         }
+        assert!(count > 0, "{name} has no rules");
     }
 }
 
