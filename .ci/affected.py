@@ -23,6 +23,7 @@ EXTRA_TARGETS = {
     r"course/bugs/": ["lib scripts"],
     r"book/|docs/|\.cargo/|\.devcontainer/|[^/]*\.toml$": ["test handout"],
     r".*\.md$": ["lib scripts", "test arguments"],
+    r"book/src/labs/": ["test habits"],
     r"book/src/labs/|(?!kit/|scripts/|course/).*/tests/": ["lib tester-core"],
 }
 

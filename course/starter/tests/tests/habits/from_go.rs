@@ -12,19 +12,12 @@ use parking_lot::{Condvar, Mutex, MutexGuard, RwLock};
 use raft::ApplyMsg;
 use tester::{ms, test_in_virtual_time};
 
-fn unindented(text: &str) -> String {
-    Vec::from_iter(text.lines().map(str::trim)).join("\n")
-}
+use crate::check_examples;
 
 #[test]
 fn every_example_of_the_page_is_in_this_file() {
     let page = include_str!("../../../../../book/src/from-go-patterns.md");
-    let compiled = unindented(include_str!("from_go.rs"));
-    assert!(page.contains("```rust"));
-    for rest in page.split("```rust").skip(1) {
-        let (example, _) = rest.split_once("```").expect("the example ends");
-        assert!(compiled.contains(&unindented(example)), "this file lacks:{example}");
-    }
+    assert!(check_examples(page, include_str!("from_go.rs")) > 0);
 }
 
 struct Timer {
