@@ -1,4 +1,4 @@
-//! Rewrites the handbook's `cargo test` outputs to show a workspace's tests and counts.
+//! Rewrites the handbook's `cargo test` outputs to show a workspace's tests, counts and format.
 //!
 //! The chapters show runs in this repository, which has the tests of all years.
 
@@ -15,6 +15,11 @@ const RESULT_PREFIX: &str = "test result: ok. ";
 
 const ELLIPSIS: &str = "...\n";
 
+const PASSED_PREFIX: &str = "  ... Passed -- ";
+
+/// From this year on, the tester's `passed_line` labels its numbers and omits the bytes.
+const FIRST_YEAR_WITH_LABELS: u16 = 2025;
+
 /// A workspace's tests, by package and test binary.
 type TestsByBinary = BTreeMap<(String, String), Vec<String>>;
 
@@ -24,8 +29,8 @@ struct SelectedTests<'a> {
     ignored: usize,
 }
 
-/// Rewrites the outputs in the Markdown files under `book`.
-pub(crate) fn rewrite_outputs(items: &mut [Item], book: &Path) {
+/// Rewrites the tests and counts in the pages under `book`, and the `Passed` lines in all pages.
+pub(crate) fn rewrite_outputs(items: &mut [Item], book: &Path, year: u16) {
     let mut binaries = TestsByBinary::new();
     for item in items.iter() {
         let path = links::to_slash(&item.path);
@@ -34,10 +39,27 @@ pub(crate) fn rewrite_outputs(items: &mut [Item], book: &Path) {
             binaries.entry((package.into(), binary.into())).or_default().extend(tests);
         }
     }
-    for item in items {
-        if item.path.starts_with(book) && links::is_markdown(&item.path) {
-            item.contents = adapt_page(&String::from_utf8_lossy(&item.contents), &binaries).into();
+    for item in items.iter_mut().filter(|item| links::is_markdown(&item.path)) {
+        let mut page = String::from_utf8_lossy(&item.contents).into_owned();
+        if item.path.starts_with(book) {
+            page = adapt_page(&page, &binaries);
         }
+        if year >= FIRST_YEAR_WITH_LABELS {
+            page = page.split_inclusive('\n').map(with_labels).collect();
+        }
+        item.contents = page.into();
+    }
+}
+
+/// Labels the numbers of a `Passed` line. Returns any other line unchanged.
+fn with_labels(line: &str) -> String {
+    let numbers = line.strip_prefix(PASSED_PREFIX).unwrap_or_default();
+    match Vec::from_iter(numbers.split_whitespace())[..] {
+        // Only Raft's lines have a column of bytes.
+        [seconds, peers, rpcs, _, ops] | [seconds, peers, rpcs, ops] => format!(
+            "{PASSED_PREFIX} time {seconds:>4}s #peers {peers} #RPCs {rpcs:>5} #Ops {ops:>4}\n"
+        ),
+        _ => line.to_owned(),
     }
 }
 

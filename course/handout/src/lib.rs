@@ -143,7 +143,10 @@ fn run(options: &Options) -> Result<(), String> {
     }
     let note = result?;
     let shown = printing::shell_quoted(path.as_os_str().as_encoded_bytes()).into_owned();
-    printing::to_stdout(format!("{note}{shown} is ready: continue with its README.md\n"))
+    let year = edition.year;
+    printing::to_stdout(format!(
+        "{note}{shown} is ready (year {year}): continue with its README.md\n"
+    ))
 }
 
 /// Creates the folder, which must be outside of the kit, and new or empty.

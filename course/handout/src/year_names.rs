@@ -65,10 +65,17 @@ impl Translator<'_> {
                 let part = parts.rfind(|part| part.word == last)?;
                 Some(format!("{}{}", &name[..name.len() - last.len()], part.filter()))
             });
-            replaced += new.as_deref().unwrap_or(name);
+            replaced += new.as_deref().or_else(|| self.package_of_year(name)).unwrap_or(name);
             replaced += &piece[name.len()..];
         }
         replaced
+    }
+
+    /// If `name` is one of the labs, returns the lab that this year has under that name. For
+    /// example, `kvraft` is `kvraft1` in 2026.
+    fn package_of_year(self, name: &str) -> Option<&'static str> {
+        let lab = self.labs.iter().find(|lab| lab.package == name)?;
+        Some(self.edition.lab(lab.package).ok()?.package)
     }
 }
 

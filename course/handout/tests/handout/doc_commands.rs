@@ -90,6 +90,19 @@ impl WorkspaceFiles {
         wrong
     }
 
+    /// Returns the `Passed` lines in the format of a different year. MIT labels them since 2025.
+    fn passed_line_mismatches(&self) -> Vec<String> {
+        let mut wrong = Vec::new();
+        for (page, text) in self.contents.iter().filter(|(path, _)| path.ends_with(".md")) {
+            for line in text.lines().filter(|line| line.contains("Passed --")) {
+                if line.contains("#peers") != (self.edition.year >= 2025) {
+                    wrong.push(format!("{page}: {line}"));
+                }
+            }
+        }
+        wrong
+    }
+
     /// Returns the chapters that run all torture tests of a lab before its last chapter.
     fn premature_torture_runs(&self) -> Vec<String> {
         let mut wrong = Vec::new();
@@ -152,6 +165,9 @@ impl WorkspaceFiles {
                     part.tag == *tag && self.has(self.edition.package(part.lab).as_ref())
                 })
             }),
+            ["scripts/lab", "cluster" | "play", lab, ..] if !is_placeholder(lab) => {
+                self.edition.lab_in(lab).is_some()
+            }
             // An update runs in the clone of the kit.
             ["scripts/NAME", ..] | ["scripts/handout", "--update", ..] => true,
             [script, ..] if script.starts_with("scripts/") => self.has(Path::new(script)),
@@ -203,6 +219,7 @@ fn parts_commands_and_links_work_in_each_year() {
             files.part_mismatches(),
             files.broken_references(),
             files.output_mismatches(),
+            files.passed_line_mismatches(),
             files.premature_torture_runs(),
             files.vacuous_tests(),
         ];

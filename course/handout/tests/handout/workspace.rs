@@ -1,6 +1,13 @@
 //! Checks which files a generated workspace contains.
 
-use crate::support::{Workspace, repo_root};
+use crate::support::{Workspace, handout_output, repo_root};
+
+#[test]
+fn the_program_prints_the_year_that_it_chose() {
+    let scratch = tempfile::tempdir().unwrap();
+    let output = handout_output(&format!("--lab raft {}", scratch.path().display()));
+    assert!(output.contains(" is ready (year 2023): "), "{output}");
+}
 
 #[test]
 fn each_year_has_its_labs_and_names() {
@@ -100,6 +107,16 @@ fn a_workspace_has_only_what_its_student_needs() {
         summary.contains("[Raft, part 3A: ") && summary.contains("](../../kit/docs/dstest.md)")
     );
     assert!(!summary.contains("bugs.md") && !workspace.has("book/src/instructors.md"));
+}
+
+#[test]
+fn the_pages_of_2026_have_its_output_and_its_packages() {
+    let workspace = Workspace::new("--year 2026");
+    let line = "\n  ... Passed --  time 31.7s #peers 5 #RPCs   948 #Ops   56\n";
+    assert!(workspace.read("kit/tester/README.md").contains(line));
+    let page = workspace.read("book/src/run-your-store.md");
+    assert!(page.contains("\n$ scripts/lab cluster kvraft1\nkvraft1> put "), "{page}");
+    assert!(!page.contains("shardkv") && !page.contains("append"), "{page}");
 }
 
 #[test]
