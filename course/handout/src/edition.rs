@@ -188,9 +188,10 @@ mod tests {
         assert_eq!(tags(2026, "raft"), ["3A", "3B", "3C", "3D"]);
         assert_eq!(tags(2024, "shardkv"), ["5A", "5B"]);
         assert_eq!(tags(2024, "mapreduce"), ["MR"]);
+        let last = COURSE.editions.last().unwrap().year;
         assert_eq!(
             Edition::of(2019).unwrap_err(),
-            "there is no handout for 2019: choose 2013 to 2018, or 2020 to 2026"
+            format!("there is no handout for 2019: choose 2013 to 2018, or 2020 to {last}")
         );
     }
 

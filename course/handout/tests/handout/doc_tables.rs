@@ -44,6 +44,9 @@ fn the_book_has_the_parts_of_each_year() {
     let rows: Vec<_> = labs().map(name).collect();
     let table = table_by_year(&rows, |year| labs().map(|lab| tags(year, lab)).collect());
     assert_file_contains("book/src/years.md", &table);
+    let last = COURSE.editions.last().unwrap().year;
+    assert_file_contains("book/src/years.md", &format!("all years from 2013 to {last};"));
+    assert_file_contains("book/src/years.md", &format!("| the course as it is today | {last} |"));
 }
 
 #[test]
