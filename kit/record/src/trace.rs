@@ -1,4 +1,49 @@
 //! Reads and writes the events in a failure bundle's `trace.jsonl`.
+//!
+//! Each line is an [`Event`]. [`Event::step`] turns it into a typed [`Step`](crate::step::Step).
+//!
+//! # Kinds of events
+//!
+//! A crate declares its kinds with `labrt::trace_events!`, where a doc comment explains each kind
+//! and its fields. For example, `git grep -B3 '= "deliver"'` finds the declaration of `deliver`.
+//!
+//! Some fields occur in many kinds. `call` numbers the network's calls from 1, and `end` numbers
+//! the client ends from 0, in order of creation. `to` and `peer` are servers. `role` is `follower`,
+//! `candidate` or `leader`. `fault` names a kind of fault, such as `one-way cut`.
+//!
+//! Only failure reports use `access`, `call`, `change`, `detail`, `return`, `enter`, `leads`,
+//! `leave`, `failure`, `panic`, `rejected`, `rendezvous`, `shard`, `spawn`, `stopping` and `wrote`,
+//! so the file leaves them out. Where the steps end, each readable server has a `state`, even
+//! without a change.
+//!
+//! # Events of a solution
+//!
+//! The reference solutions record the following kinds, and the framework records all others. Your
+//! own code can declare these too, and record them with `labrt::trace::event`. Raft's tests record
+//! `apply` for you.
+//!
+//! | kind | fields | what happens |
+//! |---|---|---|
+//! | `role` | `term`, `role`, `vote` | A server enters a term, changes its role or votes. `vote` is null until the server votes in that term. |
+//! | `start` | `index`, `term` | A leader takes a command. |
+//! | `append` | `to`, `prev`, `first`, `last`, `commit` | A leader sends AppendEntries with the entries `first` to `last`, or without entries if `last` is `prev`. |
+//! | `save` | `first`, `last`, `term` | A server puts new entries of one term on stable storage. |
+//! | `commit` | `index`, `term` | The commit index rises to `index`. `term` is the term of the entry at that index. |
+//! | `apply` | `index`, `term` | The service applies a command. |
+//! | `restore` | `index` | The service restores a snapshot of another server. |
+//! | `snapshot` | `index`, `term`, `bytes` | The service hands Raft a snapshot. |
+//! | `send_snapshot` | `to`, `index`, `term`, `bytes` | A leader sends InstallSnapshot to a peer. |
+//! | `install` | `index`, `term`, `bytes` | A server puts the leader's snapshot on stable storage. |
+//! | `lock` | `coordinator`, `number` | A server locks keys for an attempt to execute a transaction. `text` has the attempt and the keys. |
+//! | `unlock` | `coordinator`, `number` | A server releases the locks of an attempt. |
+//! | `phase` | `coordinator`, `number` | A server executes a step of two-phase commit. `text` has the attempt and the step. |
+//! | `job` | `worker`, `step` | A step of a MapReduce job. `worker` is null if the step concerns the whole job. `text` has the task. |
+//!
+//! # Truncated traces
+//!
+//! If the beginning of a trace was cut off, its first line has the kind `cut` and the time 0. An
+//! [`Outline`] of the earlier events follows, except in older traces. It ends at the time `until`,
+//! and lacks the topics in the string `missing`. A `cut` in the last line marks a missing end.
 
 mod calls;
 mod outline;
@@ -14,7 +59,7 @@ pub use outline::Outline;
 /// The bit for the clients in the server bitmasks of fault events.
 pub const CLIENTS_BIT: usize = 47;
 
-/// An event of a run; `docs/bundle.md` lists the kinds of events. A program that writes
+/// An event of a run; the [module](self) describes the kinds of events. A program that writes
 /// events chooses its own type `F` for their fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Event<F = Map<String, Value>> {

@@ -1,4 +1,4 @@
-//! Extracts replication steps and injected faults from a bundle's trace (see `docs/bundle.md`).
+//! Extracts replication steps and injected faults from a bundle's trace (see [`record::trace`]).
 
 use std::io::{self, BufRead};
 
@@ -59,12 +59,12 @@ mod tests {
         assert_eq!(parse("crash", r#","peer":2"#), Some(Event::TestAction("S2 crash".to_owned())));
     }
 
-    /// `scripts/tests/dslogs/events.rs` checks `docs/bundle.md` against the crates.
+    /// `scripts/tests/dslogs/events.rs` checks the table in `record::trace` against the solutions.
     #[test]
     fn the_document_lists_all_kinds_and_fields_used() {
-        let document = include_str!("../../../docs/bundle.md");
+        let document = include_str!("../../../kit/record/src/trace.rs");
         let has = |kind: &str, names: &[&str]| {
-            let row = document.lines().find(|line| line.starts_with(&format!("| `{kind}` |")));
+            let row = document.lines().find(|line| line.contains(&format!("! | `{kind}` |")));
             let fields = row.and_then(|row| row.split('|').nth(2)).unwrap_or_default();
             names.iter().all(|name| fields.contains(&format!("`{name}`")))
         };
@@ -72,7 +72,10 @@ mod tests {
             assert!(has(kind, &["index"]) || has(kind, &["first", "last"]), "{kind}");
         }
         assert!(has("append", &["to"]));
-        assert!(FAULT_KINDS.iter().all(|kind| has(kind, &["peer"])));
+        let declarations = include_str!("../../../kit/tester-core/src/cluster/events.rs");
+        for kind in FAULT_KINDS {
+            assert!(declarations.contains(&format!("= \"{kind}\" {{ peer: ")), "{kind}");
+        }
     }
 
     #[test]

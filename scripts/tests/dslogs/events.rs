@@ -1,10 +1,11 @@
-//! Checks the table of trace events in `docs/bundle.md` against the crates' declarations.
+//! Checks the declarations of trace events. Students do not get the reference solutions, so the
+//! documentation of `record::trace` repeats the events of those in a table.
 
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The rows that the table must have, each with the files that declare its event.
+/// Each event as a row of a table, with the files that declare it.
 type Rows = BTreeMap<String, Vec<PathBuf>>;
 
 fn root() -> &'static Path {
@@ -87,8 +88,13 @@ fn table_row(comment: &str, declaration: &str) -> Option<String> {
     Some(format!("{row} | {comment} |"))
 }
 
+fn is_in_solution(file: &Path) -> bool {
+    let is_test = file.iter().any(|folder| folder == "tests");
+    !is_test && !file.starts_with("kit") && !file.starts_with("labrpc")
+}
+
 #[test]
-fn the_document_lists_exactly_the_declared_events() {
+fn the_table_has_the_events_of_the_solutions_and_each_kind_has_one_meaning() {
     let (mut files, mut declared) = (Vec::new(), Rows::new());
     collect_sources(Path::new(""), &mut files);
     files.iter().for_each(|file| read_declarations(file, &mut declared));
@@ -98,22 +104,18 @@ fn the_document_lists_exactly_the_declared_events() {
         assert!(found, "no declaration found in {package}");
     }
 
-    let document =
-        fs::read_to_string(root().join("docs/bundle.md")).expect("the document is readable");
-    let (_, table) =
-        document.split_once("| kind | fields |").expect("the document has the table of events");
-    let (_, table) = table.split_once("|---|---|---|\n").expect("the table has a head");
-    let documented: Vec<&str> = table.lines().take_while(|line| line.starts_with('|')).collect();
+    let mut expected = Vec::new();
     for (row, files) in &declared {
-        let is_listed = documented.contains(&row.as_str());
-        assert!(is_listed, "docs/bundle.md lacks this row, declared in {files:?}:\n{row}");
+        if files.iter().any(|file| is_in_solution(file)) {
+            expected.push(row.as_str());
+        }
     }
-    for row in documented {
-        assert!(
-            declared.contains_key(row),
-            "docs/bundle.md has a row that no crate declares:\n{row}"
-        );
-    }
+    let document = include_str!("../../../kit/record/src/trace.rs");
+    let lines = document.lines().filter_map(|line| line.strip_prefix("//! "));
+    let mut documented = Vec::from_iter(lines.filter(|line| line.starts_with("| `")));
+    documented.sort_unstable();
+    assert_eq!(documented, expected, "the table in kit/record/src/trace.rs is out of date");
+
     let kinds = declared.keys().map(|row| row.split(' ').nth(1));
     let mut kinds: Vec<_> = kinds.collect();
     kinds.dedup();

@@ -5,8 +5,8 @@
 /// [`trace::event`](crate::trace::event) records a value of this type.
 ///
 /// A field may have any type that is [`Traced`](crate::trace::Traced). The doc
-/// comment says what has happened. A test compares names, fields and comments
-/// with the table in `docs/bundle.md`.
+/// comment says what has happened. It is the reference for those who read a
+/// bundle's trace, so it also explains the fields.
 ///
 /// ```
 /// labrt::trace_events! {

@@ -1,4 +1,4 @@
-//! Parses untyped trace events into typed steps. `docs/bundle.md` lists the events and fields.
+//! Parses untyped trace events into typed steps. [`crate::trace`] describes the events.
 
 use super::{Fault, Parties, Site, Step, What};
 use crate::trace::{End, Event};
