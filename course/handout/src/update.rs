@@ -4,9 +4,10 @@
 //! files. Each write is atomic, and `.handout.json` is written last, so an interrupted update loses
 //! nothing and can be retried.
 //!
-//! One line in a lab's `lib.rs` decides whether `std` means labstd in all its files. So a lab from
-//! a release without labstd gets all new source files or none: none, if the student has changed
-//! one of its files. Labs of both kinds work together, because they exchange the types of labrt.
+//! Early releases had no labstd. Today, one line in a lab's `lib.rs` makes `std` mean labstd in all
+//! files of the lab, so old and new files must not be mixed. For example, if the student has edited
+//! an old `raft.rs`, all source files of Raft stay as they are. If the student has edited none, the
+//! update replaces them all. Old and new labs work together, because both use the types of labrt.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -60,7 +61,8 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let plan = old.plan(&handout, &items)?;
     let readme = readme::merge(folder, &old.record, &items)?;
 
-    // Write the README before its merge base. Otherwise a retry's merge would change nothing.
+    // Write the merged README before the unedited copy that the next merge uses as its base. If the
+    // update stopped after writing only that copy, a retry would find no new text to merge.
     readme.item.write(folder)?;
     let kits = items.iter().filter(|item| !item.is_students && item.path != readme.item.path);
     kits.chain(plan.to_write.iter().copied()).try_for_each(|item| item.write(folder))?;
@@ -103,8 +105,11 @@ impl OldWorkspace<'_> {
         Ok(Handout { edition, labs, solved: [solved.clone(), more].concat() })
     }
 
-    /// Disables the `print` feature and the `log` facade in the new files, unless they are already
-    /// enabled or requested, and the existing code compiles with them. Returns notes for the user.
+    /// Decides whether the workspace gets labstd's `print` feature and the `log` facade, and
+    /// removes them from `items` if not. Returns notes for the user.
+    ///
+    /// The workspace gets each one if it already has it, or if `is_wanted` (`--debug-lines`). But
+    /// the student's code must still compile: for example, `use std::println` rules out `print`.
     fn configure_debug_output(
         &self,
         kit: &Path,
@@ -274,8 +279,10 @@ impl OldWorkspace<'_> {
         text
     }
 
-    /// Returns a warning for each lab with a copy of the skeleton's `view`, if the tests cannot see
-    /// its type.
+    /// Returns a warning for each lab that has a `view` method, but does not export `View`.
+    ///
+    /// For example, a student copies `view` from the new skeleton into `raft.rs`, but keeps the old
+    /// `lib.rs`. The tests then cannot read the view.
     fn view_warnings(&self, items: &[Item]) -> String {
         let mut text = String::new();
         for item in items.iter().filter(|item| item.is_students) {
@@ -317,7 +324,8 @@ impl OldWorkspace<'_> {
                 }
                 continue;
             }
-            // The manifest of a newer solution may lack crates that the older one uses.
+            // A lab from before labstd keeps its source files. If they are a provided solution, it
+            // also keeps its `Cargo.toml`: today's solution may have dropped a crate that they use.
             let stays = |lab| self.record.predates_labstd(lab) && (is_source || new.is_solved(lab));
             if lab.is_some_and(stays) {
                 continue;

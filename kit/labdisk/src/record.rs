@@ -2,8 +2,11 @@
 
 use bytes::{Buf, BufMut, Bytes};
 
-/// The granularity of diffs of the head. Most Rafts save their whole log as the head, and only its
-/// first and last blocks change.
+/// The size of the blocks in which a new [`Image::head`] is compared with the old one. A record
+/// holds only the blocks that differ.
+///
+/// Most Rafts save their term, vote and whole log as the head. When such a Raft appends an entry,
+/// only the first block (with the log's length) and the last blocks change.
 const DIFF_BLOCK_SIZE: usize = 128;
 
 /// An in-memory copy of a persister's state.

@@ -69,7 +69,10 @@ impl Text {
         })))
     }
 
-    /// Returns the suffix that follows `before`, if it is empty or exactly the last chunk.
+    /// Returns the chunk whose append turned `before` into this text. For example, if this text is
+    /// "ab" with "c" appended, the suffix after "ab" is "c", and the suffix after "abc" is empty.
+    ///
+    /// Returns `None` in all other cases, even for a shorter prefix such as "a".
     pub(crate) fn suffix_after(&self, before: &Text) -> Option<&str> {
         let grown = self.0.as_ref().filter(|node| node.prefix == *before);
         grown.map(|node| &*node.chunk).or((self == before).then_some(""))

@@ -65,7 +65,9 @@ pub struct Batch {
     pub rpcs: Mean,
     /// The first failed run, if there is one.
     pub failures: Vec<Failure>,
-    /// Whether the test passed its share of [`MANY_SEEDS`]. Tests that failed together split them.
+    /// Whether this batch counts as [`MANY_SEEDS`] passes, although it may have fewer runs. If
+    /// several tests failed in every run of the same code, `lab next` divides the seeds among them.
+    /// For example, each of four such tests must pass only about a quarter of them.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_passed_share: bool,
@@ -133,9 +135,12 @@ impl Batch {
         self.failed == 0 && self.credited_runs() >= seeds && self.code_differs(earlier)
     }
 
-    /// Returns whether a store no longer needs an earlier batch of the same test. A failure stays
-    /// until it is fixed or a rarer one follows. A large batch stays because it may show the fix
-    /// of a failure in the other store.
+    /// Returns whether this batch makes an earlier batch of the same test unnecessary.
+    ///
+    /// A batch with a failure stays until different code passes enough seeds, or has a failure that
+    /// needs at least as many. A batch without one stays until different code passes as many seeds.
+    /// For example, 100 passes in dstest's file may be the only proof that a failure in the file of
+    /// `cargo test` is fixed, so one later pass must not replace them.
     #[doc(hidden)]
     pub fn replaces(&self, earlier: &Batch) -> bool {
         if earlier.failed == 0 {

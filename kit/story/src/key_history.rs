@@ -128,7 +128,8 @@ impl KeyHistory<'_> {
         ]
         .concat();
         steps.retain(|&it| it >= self.run.service_start);
-        // What a server has done before the write does not explain the answer of a former leader.
+        // If a deposed leader has answered, that explains the wrong result. Of the steps before the
+        // operations involved, keep only the calls: an earlier restart, for example, would mislead.
         if let Some(&first) = deposed.first() {
             steps.retain(|&it| it >= since.min(first) || self.run[it].call.is_some());
         }
@@ -227,7 +228,8 @@ impl KeyHistory<'_> {
         info.refused = rejected.iter().filter(|call| !steps.contains(call)).count();
         let mut values =
             Vec::from_iter(self.suspect_writes.iter().flat_map(|it| it.value).map(Into::into));
-        // The change of a configuration keeps its number.
+        // Abbreviated steps keep the texts in `values`. A shard controller has no key, so keep the
+        // field with the configuration's number instead.
         values.push(if info.has_keys { info.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
         let mut shown_in_full = vec![target.read];
         shown_in_full.extend(self.suspect_writes.iter().filter_map(|write| write.final_call));
@@ -296,7 +298,8 @@ pub(crate) fn recovery_steps(run: &Run, call: usize, since: usize) -> Vec<usize>
     let earlier = || (since..call).rev().filter(|&index| run[index].party == run[call].party);
     let restart = earlier().find(|&index| run[index].kind == Kind::Restart);
     let snapshot = earlier().find(|&index| run[index].snapshot.is_some());
-    // A new snapshot may have the size of the old one.
+    // A step shows an installed snapshot only if the saved size changes. So also look for a call
+    // such as InstallSnapshot whose handler has saved: its snapshot may have the old one's size.
     let offer =
         earlier().find(|&it| run[it].has_saved && heuristics::offers_snapshot(&run[it].label));
     let offer = offer.filter(|&index| Some(index) > snapshot);

@@ -93,7 +93,7 @@ struct State {
     workload: Shared<Option<sweep::ActiveWorkload>>,
     drop_filter: Shared<Option<DropFilter>>,
     link_count: AtomicU64,
-    /// The number of calls of [`Faults::moved`].
+    /// How many transitions, such as a new shard configuration, [`Faults::moved`] has signalled.
     transition_count: AtomicU64,
     /// `None` if the faults apply only to individual client ends, not to a whole test.
     save_alarm: Option<SaveAlarm>,

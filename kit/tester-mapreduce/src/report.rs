@@ -62,7 +62,8 @@ pub(crate) fn build(
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
     report.needs_linux = machine.mode == FileMode::FileFaults && are_watched();
     if let Some(error) = error {
-        // A reduce task that starts before there are any pairs leaves nothing but its output.
+        // If outputs exist although a map task is unfinished, a reduce task has probably started
+        // too early. With no pairs to read, it never calls Reduce, so its output is the only sign.
         let is_early = error.rule == Some(rule::COMPLETE_AT_DONE) && !journal.outputs.is_empty();
         if is_early && matches!(error.task, Some(Task::Map(_))) {
             context.hint(rule::MAPS_FIRST.hint());
@@ -115,8 +116,11 @@ impl<'a> ReportView<'a> {
         ReportView { tasks, steps, is_hang, attempts, actors }
     }
 
-    /// Returns the latest stall of the coordinator during which a report arrived or the job was
-    /// done, with these events. Without one, returns a stall that was just before the failure.
+    /// Formats the stall of a coordinator's thread that most likely explains the failure.
+    ///
+    /// This is the latest stall during which a worker reported a task or the job ended, and the
+    /// lines show these events too. For example, `done` returns true while the thread that renames
+    /// an output is stalled. Without such a stall, the lines show one just before the failure.
     fn format_stalls(&self) -> Vec<String> {
         let mut recent = Vec::new();
         for (index, stall) in self.steps.iter().enumerate().rev() {
@@ -267,7 +271,7 @@ impl<'a> ReportView<'a> {
         let (before, after) = journal.effect(index).or_else(|| journal.own_change(index))?;
         let mut fields = Vec::new();
         for change in state_changes(before, after) {
-            // The name of the lock is the same for all fields.
+            // Remove the path of the lock, which all fields share: `state.data.tasks` is `tasks`.
             let field = change.split_once(".data.").map_or(&*change, |(_, rest)| rest);
             fields.push(plain(&field.replacen(".data", "", 1)));
         }

@@ -16,9 +16,11 @@ pub(crate) struct CommandBuilder {
 }
 
 impl CommandBuilder {
-    /// Creates the command for the tests of a workspace. `named` is its `Cargo.toml`, if
-    /// Cargo may not find this file from the current folder. `environment` returns the value
-    /// of a variable.
+    /// Creates a builder for the tests of a workspace.
+    ///
+    /// If the user's current folder is outside the workspace, pass its `Cargo.toml` as `named`: the
+    /// commands then have `--manifest-path`. `environment` looks up the variables that a replay
+    /// must repeat, such as `LAB_PREEMPT`.
     pub(crate) fn new(
         clock: Clock,
         workspace: &Workspace,
@@ -122,7 +124,8 @@ fn mismatch_warning(first: &Run, again: &Run) -> Option<String> {
     } else {
         return None;
     };
-    // Only the tester knows this variable.
+    // Suggest `LAB_CHECK` only if the test uses the tester. A plain `#[test]` function reports no
+    // metrics, and ignores this variable.
     let advice = first.metrics.as_ref().map(|_| " (LAB_CHECK=1 finds the first difference)");
     Some(format!("{text}{}", advice.unwrap_or_default()))
 }

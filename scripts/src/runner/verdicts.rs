@@ -22,7 +22,11 @@ pub(super) struct FinishedProcess<'a> {
 }
 
 impl FinishedProcess<'_> {
-    /// Returns the runs up to the first failure, and [`super::Outcome::is_batchable`].
+    /// Turns the report's lines into runs, one for each seed up to the first failure. For example,
+    /// if the third of ten seeds fails, there are three runs.
+    ///
+    /// Also returns whether one process can run many seeds of this test; see
+    /// [`super::Outcome::is_batchable`].
     pub(super) fn runs(&self, lines: Vec<Result<Line, String>>) -> (Vec<Run>, bool) {
         let count = lines.len();
         let is_readable = lines.iter().all(Result::is_ok);
@@ -60,7 +64,11 @@ impl FinishedProcess<'_> {
         runs
     }
 
-    /// Returns the index of a line's run. The earlier lines covered `known` runs.
+    /// Returns the index of the run that a report line belongs to. For example, if the seeds begin
+    /// at 10, a line with seed 12 belongs to run 2.
+    ///
+    /// `known` is the number of runs that the earlier lines have begun. A line with an unreadable
+    /// or unexpected seed begins the next run, or joins the last one if all runs have begun.
     fn run_index(&self, line: Option<&Line>, known: usize) -> usize {
         let seed =
             line.and_then(|line| u64::from_str_radix(line.seed.strip_prefix("0x")?, 16).ok());

@@ -1,5 +1,7 @@
-//! Observes a cluster during a randomized fault test. Tracks its leaders, which faults target, and
-//! records notable situations for `dstest --coverage`.
+//! Observes a cluster during a randomized fault test.
+//!
+//! The observer tracks the leaders, because the test often aims a fault at one of them. It also
+//! records situations such as "a leader crashes" for `dstest --coverage`.
 
 use labrt::time::{self, Duration};
 
@@ -18,7 +20,7 @@ pub(super) struct Observation {
     pub(super) leaders: Parties,
     /// The sum of the sizes of the servers' snapshots.
     pub(super) snapshot_bytes: usize,
-    /// The number of calls of [`Faults::moved`].
+    /// How many transitions, such as a new shard configuration, [`Faults::moved`] has signalled.
     pub(super) transitions: u64,
 }
 

@@ -214,8 +214,10 @@ impl<'a> Walk<'a> {
         self.heal();
     }
 
-    /// Lets time pass. Servers whose machines fail meanwhile start again at once, or when
-    /// their [`Kind::Crash`] ends.
+    /// Waits for `time`, and meanwhile restarts crashed servers if their cluster allows restarts.
+    ///
+    /// A server that crashes at a save or a reply restarts at once. The victim of a
+    /// [`Kind::Crash`] stays down until that fault ends.
     pub fn run(&self, time: Duration) {
         let end = time::peek() + time;
         loop {

@@ -1,7 +1,9 @@
 //! Restarts the test binary without the tester's logger if the code under test installs its own.
 //!
 //! A process has one logger, and the tester cannot know in advance whether a test will install one.
-//! It restarts if only `RUST_LOG` requested its logger and a test panics over the conflict.
+//! For example, with `RUST_LOG=debug` the tester installs its logger, and then a student's
+//! `env_logger::init()` panics. The binary starts again, and leaves the logger to the student. With
+//! `VERBOSE` or `LAB_BUNDLE`, the user has asked for the tester's logger, so there is no restart.
 
 use std::panic::PanicHookInfo;
 
@@ -18,7 +20,8 @@ pub(super) fn user_code_installs_logger() -> bool {
 
 /// Watches the panics of all threads. The tester's logger must be installed.
 pub(super) fn restart_on_conflict() {
-    // Every library passes on this error of `log`.
+    // Provoke the error that `log` returns for a second logger, to learn its text. A library such
+    // as env_logger includes this text in its panic message.
     let error = log::set_logger(log::logger()).expect_err("the process has a logger");
     let errors = [format!("{error:?}"), error.to_string()];
     let level = log::max_level();

@@ -1,6 +1,9 @@
 //! Intercepts file operations by overriding glibc functions at link time. Outside a simulated
-//! process, they behave like the originals. A thread that crashes in one never returns, so it
-//! cannot call the functions that are not overridden.
+//! process, the overrides behave like the originals.
+//!
+//! If a simulated process crashes inside an override, such as `write`, the call never returns.
+//! Otherwise the dead process could still change files through a function that is not overridden,
+//! such as `mkdir`.
 
 use std::ffi::{CStr, OsStr, c_char, c_int, c_void};
 use std::io::{Error, ErrorKind};

@@ -55,7 +55,8 @@ impl Results {
         matches!(self.latest_result(name), Some(Err(Fault::Pending)))
     }
 
-    /// Makes an export the latest one, unless it is known.
+    /// Records a Gradescope export as the latest one. A known export keeps its position, so grading
+    /// last week's export again does not make it newer than today's.
     pub(super) fn add_export(&mut self, export: Option<Export>) {
         self.exports.extend(export.filter(|export| !self.exports.contains(export)));
     }
@@ -65,8 +66,11 @@ impl Results {
         self.exports.iter().rposition(|export| export.submissions.contains_key(name))
     }
 
-    /// Adds downloaded entries. Those whose code has no grade yet are pending. The others keep
-    /// their position, because repeating an old download is not a later upload.
+    /// Adds the submissions of a download to the uploads.
+    ///
+    /// Code without a grade becomes the latest upload, and waits for the grader. Code that already
+    /// has a grade keeps its position. For example, grading Ann's first archive again does not make
+    /// it newer than her second one.
     pub(super) fn add_entries(&mut self, entries: &[Entry]) {
         let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
         let mut uploads = self.take_uploads();
@@ -92,7 +96,9 @@ impl Results {
         self.store_uploads(uploads);
     }
 
-    /// Returns the names of the added entries for which later code with the same name counts.
+    /// Returns the names of the entries that do not count, because the results have a later upload
+    /// with the same name. For example, the instructor grades Monday's `ann.zip`, then Tuesday's,
+    /// and then Monday's again: Tuesday's grade stays.
     pub(super) fn outdated_entries<'a>(&self, entries: &'a [Entry]) -> Vec<&'a str> {
         let is_outdated = |entry: &&Entry| match self.latest_result(&entry.name) {
             Some(Ok(grade)) => entry.digest().as_ref() != Some(&grade.digest),
@@ -101,7 +107,9 @@ impl Results {
         entries.iter().filter(is_outdated).map(|entry| &*entry.name).collect()
     }
 
-    /// Keeps only the uploads with the names of these entries, whose code becomes the latest.
+    /// Implements `--overwrite`: discards the exports, and the uploads whose names are not among
+    /// the entries. If a name such as `ann` has several uploads, the one with the entry's code
+    /// becomes the latest.
     pub(super) fn overwrite(&mut self, entries: &[Entry]) {
         let digests = BTreeMap::from_iter(entries.iter().map(|it| (&it.name, it.digest())));
         let mut uploads = self.take_uploads();
@@ -129,7 +137,8 @@ impl Results {
         let grades = take(&mut self.submissions).into_iter().map(|it| (it.name.clone(), Ok(it)));
         let faults = take(&mut self.not_graded).into_iter().map(|(name, it)| (name, Err(it)));
         for (name, result) in grades.chain(faults) {
-            // An export also has the members for whom the upload no longer counts.
+            // Prefer the export's list, which has the whole team. If Bob has handed in again alone,
+            // `students` no longer lists him for the upload that he shared with Ann.
             let teams =
                 self.last_export_with(&name).map_or(&students, |at| &self.exports[at].submissions);
             let students = teams.get(&name).cloned().unwrap_or_default();
@@ -219,7 +228,9 @@ impl Results {
         Ok(())
     }
 
-    /// Returns an error if other code would replace a grade whose name does not say whose it is.
+    /// Returns an error if an archive with the default name of `lab submit` would replace the grade
+    /// of different code. Ann's and Bob's archives can both have that name, and Bob's must not
+    /// replace Ann's grade.
     pub(super) fn reject_unnamed_overwrite(&self, entries: &[Entry]) -> Result<()> {
         for entry in entries.iter().filter(|entry| submit::is_default_archive_name(&entry.name)) {
             if let Some(grade) = self.grade(&entry.name)

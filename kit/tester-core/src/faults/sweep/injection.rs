@@ -7,7 +7,9 @@ use crate::faults::Kind;
 /// A fault at an injection point of a workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Injection {
-    /// The index of the point. With two faults, the first one changes the points after it.
+    /// The index of the injection point, in the order in which the run reaches the points. A fault
+    /// changes the rest of its run. So with faults at 10 and 50, the second index counts the points
+    /// of the run that has the first fault.
     pub(super) point: u64,
     pub(in crate::faults) kind: Kind,
     /// The number of workload steps until the fault ends; 0 for a brief fault.

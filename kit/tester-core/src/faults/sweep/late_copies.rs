@@ -27,7 +27,8 @@ pub(super) fn deliver(requests: Vec<AnsweredRequest>) {
     let mut seen = BTreeSet::new();
     let mut copies = Vec::new();
     for AnsweredRequest { time, to, bytes, resend } in requests.into_iter().rev() {
-        // The rules say "seconds later", so a server need not recognise a request forever.
+        // Skip requests that would be older than `MAX_DURATION` on arrival. The chapters only say
+        // that a copy can arrive "seconds later", so a correct server may forget an old request.
         if time::peek() + MAX_BURST_TIME < time + MAX_DURATION && seen.insert((to, bytes)) {
             copies.push(resend);
         }

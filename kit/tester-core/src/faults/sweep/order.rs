@@ -32,7 +32,8 @@ enum FaultFamily {
 }
 
 impl FaultFamily {
-    /// Returns how long the family waits between two of its turns.
+    /// Returns the distance between two turns of the family in the round-robin order. A family
+    /// with stride 2 gets four times as many turns as one with stride 8.
     fn round_robin_stride(self) -> usize {
         match self {
             FaultFamily::Preemption | FaultFamily::ExternalMessage => 2,
@@ -69,7 +70,8 @@ impl Candidate {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Candidates {
     entries: Vec<Candidate>,
-    /// The first reply of each method whose requests may arrive again.
+    /// The points for [`Kind::Repeated`]: only the first reply of each RPC method, such as `Put`.
+    /// That is enough, because one such fault repeats many requests of the method.
     first_replies: Vec<Candidate>,
     /// Whether the leaders can restart after the last step.
     pub(super) has_restart: bool,
@@ -97,7 +99,8 @@ impl Candidates {
     ) {
         let stall_family =
             if let Point::Stop(stop) = point { Some(self.classify_stall(stop)) } else { None };
-        // Most code saves at a single line, so the preceding stall point distinguishes its callers.
+        // The site of a save is the thread's last two stall points. Most Rafts save at one line in
+        // `persist`, so that line alone could not tell the save of a vote from that of an entry.
         let (site_hash, context_hash) = match *point {
             Point::Stop(stop) => (hash(stop.place), hash(stop.server)),
             Point::Message { method, bytes, from, to, .. } => {
@@ -105,7 +108,8 @@ impl Candidates {
             }
             Point::Save(server) => (hash(self.recent_sites), hash(server)),
         };
-        // The lock of the storage counts as the caller's, but a stall there is just a slow disk.
+        // A save first locks the `Persister`, and that stall point has its caller's source line. So
+        // it looks like a preemption between two locks, but a stall there is just a slow disk.
         if let (Point::Save(_), Some(last)) = (point, self.entries.last_mut())
             && (last.family, last.point + 1) == (FaultFamily::Preemption, number)
         {
@@ -165,8 +169,11 @@ impl Candidates {
             .collect()
     }
 
-    /// Returns all faults, and the length of the prefix that tries each kind at each site in the
-    /// code under test, both briefly and for longer.
+    /// Returns all faults, with a covering sample first, and the size of that sample.
+    ///
+    /// The sample has each kind of fault at each site in the code under test: once briefly, and
+    /// once for longer if the kind can last. For example, a lock that a timer takes a hundred times
+    /// gets one brief and one long stall. The other stalls at this lock come after the sample.
     pub(crate) fn ordered_for_coverage(&self, rng: &mut Generator) -> (Vec<Injection>, u64) {
         let mut covered = BTreeSet::new();
         let mut first = Vec::new();
