@@ -9,8 +9,8 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 
 use super::{
-    LEADER_TIMEOUT, MAX_WAIT, RIVAL_REQUEST_TAG, RivalCall, WaitingCalls, contains, parties,
-    poll_every, poll_until,
+    LEADER_TIMEOUT, MAX_WAIT, RIVAL_REQUEST_TAG, RivalCall, SETTLE_TIME, TRIALS_PER_METHOD,
+    WaitingCalls, contains, parties, poll_every, poll_until,
 };
 use crate::faults::{Kind, Parties, Request};
 use crate::{Cluster, Helper, Node, ms, wait_for};
@@ -81,10 +81,19 @@ pub(super) struct Trial {
 }
 
 impl<N: Node> WaitingCalls<'_, N> {
+    /// Returns the methods that earlier jobs have tested often enough, such as their final read.
+    pub(super) fn methods_with_enough_waits(&self) -> Vec<String> {
+        let mut methods = self.waited_methods.clone();
+        methods.retain(|method| {
+            self.waited_methods.iter().filter(|&other| other == method).count() >= TRIALS_PER_METHOD
+        });
+        methods
+    }
+
     /// Makes one trial with a method. Returns the rivals, and whether the method needs no more.
     #[track_caller]
     pub(super) fn reelect_leader(
-        &self,
+        &mut self,
         method: &str,
         trials: &mut Vec<Trial>,
     ) -> (Vec<Helper<()>>, bool) {
@@ -116,8 +125,9 @@ impl<N: Node> WaitingCalls<'_, N> {
         let second = self.spawn_rival(second_rival, g, self.rival_text(1));
         poll_until(MAX_WAIT, || second.is_finished());
         if has_waited {
-            // Redundant retries are still dropped, so many of them give up during this sleep.
-            sleep(MAX_WAIT);
+            self.waited_methods.push(method.to_owned());
+            // Redundant retries are still dropped, so some of them give up during this sleep.
+            sleep(SETTLE_TIME);
         }
 
         trials.push(Trial { method: method.to_owned(), has_call, is_reached });
