@@ -147,7 +147,8 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     print_batch_header(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, LogFolder::new(output), colours);
     let (results, fatal_error) = batch.run(&first_seeds(options, &tests));
-    if options.clock() == Clock::Virtual && fatal_error.is_none() {
+    let is_rebuilt = fatal_error.is_some() && tests.iter().any(|test| test.check_build().is_err());
+    if options.clock() == Clock::Virtual && !is_rebuilt {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
         store::save(root, target, began, &tests, &results, None, false);
     }
