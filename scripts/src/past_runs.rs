@@ -269,10 +269,13 @@ mod tests {
 
     #[test]
     fn the_runs_in_both_stores_show_how_rare_a_failure_is() {
-        let passes = stored(&[(1, 561, false), (2, 600, false)]);
-        let failure = stored(&[(1, 1, true), (2, 100, false)]);
-        let history = TestHistory::new(String::new(), passes.iter().chain(&failure), |_| false);
-        assert_eq!(history.open_failure.map(|it| it.seeds), Some(1000));
+        let mut batches = vec![(1, 100, false); 5];
+        batches.push((2, 300, false));
+        for passes in [stored(&[(1, 561, false), (2, 600, false)]), stored(&batches)] {
+            let failure = stored(&[(1, 1, true), (2, 100, false)]);
+            let history = TestHistory::new(String::new(), passes.iter().chain(&failure), |_| false);
+            assert_eq!(history.open_failure.map(|it| it.seeds), Some(1000));
+        }
     }
 
     #[test]

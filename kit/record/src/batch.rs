@@ -156,10 +156,14 @@ impl Batch {
         if !self.replaces(earlier) {
             return false;
         }
+        let mut runs: u64 = 0;
         let mut has_passed = false;
         let mut has_failed = false;
         let mut is_unfixed = false;
         for batch in stored.iter().filter(|it| !it.code_differs(earlier)) {
+            if self.replaces(batch) {
+                runs = runs.saturating_add(batch.runs);
+            }
             has_passed |= batch.failed < batch.runs;
             has_failed |= batch.seeds_for_fix() > 0;
             is_unfixed |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
@@ -171,7 +175,8 @@ impl Batch {
         let is_recent = versions.contains(&&earlier.code);
         // All runs of some code decide how rare its failure is, and the other store may have more
         // of them. So 100 passes do not replace one failure here, if 561 runs have passed there.
-        let shows_rate = has_failed || earlier.runs.saturating_mul(3) > self.runs.max(MANY_SEEDS);
+        let shows_rate =
+            has_failed || runs.max(earlier.runs).saturating_mul(3) > self.runs.max(MANY_SEEDS);
         if is_recent && shows_rate && self.runs < MAX_SEEDS {
             return false;
         }
