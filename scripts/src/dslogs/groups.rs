@@ -63,16 +63,7 @@ impl Groups {
         }
     }
 
-    pub(crate) fn add_step(&mut self, time: u64, mut step: Step) {
-        // Entries stay within a group. So `S3 sends #7 to S1` names the peer by its index there.
-        if let Some(to) = &mut step.to
-            && let Some(own) = self.group_of.get(&step.server)
-            && self.group_of.get(to).is_some_and(|group| group != own)
-            && let Some((first, _)) = self.group_of.iter().find(|(_, group)| *group == own)
-            && *to < *first
-        {
-            *to = to.saturating_add(*first);
-        }
+    pub(crate) fn add_step(&mut self, time: u64, step: Step) {
         if step.server.max(step.to.unwrap_or(0)) < MAX_SERVERS {
             self.timeline(step.server).add_step(time, step);
         }
@@ -175,7 +166,7 @@ fn parse_range(text: &str) -> Option<RangeInclusive<usize>> {
 mod tests {
     use super::*;
 
-    /// Two groups of two servers and their entries: #7 in both, #9 in one. S2 calls its peer `S1`.
+    /// Two groups of two servers and their entries: #7 in both, #9 in one.
     fn choose(index: u64, requested: Option<&str>) -> Result<(String, Timeline), String> {
         let mut groups = Groups::new(index, requested);
         for (server, name) in
@@ -183,7 +174,7 @@ mod tests {
         {
             groups.read_boot_line(format!("S{server} boots as {name}, incarnation 1").as_bytes());
         }
-        for line in ["S1 starts #7 in T1", "S2 starts #7 in T4", "S2 sends #7..#9 to S1"] {
+        for line in ["S1 starts #7 in T1", "S2 starts #7 in T4", "S2 sends #7..#9 to S3"] {
             groups.add_step(1, Step::parse(line.as_bytes()).expect(line));
         }
         groups.select_group()

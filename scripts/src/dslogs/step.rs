@@ -91,7 +91,9 @@ pub(crate) struct Step {
 impl Step {
     /// Parses the message of a debug line.
     pub(crate) fn parse(message: &[u8]) -> Option<Step> {
-        let mut words = std::str::from_utf8(message).ok()?.split_whitespace();
+        let message = std::str::from_utf8(message).ok()?;
+        let (text, peers) = message.rsplit_once(" (in this group, ").unwrap_or((message, ""));
+        let mut words = text.split_whitespace();
         let server = parse_number(words.next()?, "S")?;
         let verb = words.next()?;
         let (kind, ..) = STEP_KINDS.iter().find(|(_, known, ..)| *known == verb)?;
@@ -102,6 +104,7 @@ impl Step {
             step.term = step.term.or_else(|| parse_number(word, "T"));
             step.to = step.to.or_else(|| parse_number(word, "S"));
         }
+        step.to = step.to.map(|index| peer_id(peers, index).unwrap_or(index));
         (step.first, step.last) = entries?;
         Some(step)
     }
@@ -115,6 +118,12 @@ impl Step {
 pub(crate) fn mentions(text: &str, index: u64) -> bool {
     let mut ranges = text.split_whitespace().filter_map(parse_range);
     ranges.any(|(first, last)| (first..=last).contains(&index))
+}
+
+/// Looks up an index within a group in the tester's note on a line, such as `S0 is S3, S1 is S4)`.
+fn peer_id(note: &str, index: usize) -> Option<usize> {
+    let prefix = format!("S{index} is S");
+    note.split([',', ')']).find_map(|peer| parse_number(peer.trim(), &prefix))
 }
 
 /// Parses a number with a prefix, such as `T3`. Ignores punctuation after the number.
@@ -145,6 +154,8 @@ mod tests {
         let expected =
             Step { kind: StepKind::Send, first: 5, term: None, to: Some(12), ..expected };
         assert_eq!(step("S1 sends #5..#7 to S12"), Some(expected.clone()));
+        let in_group = step("S1 sends #5..#7 to S1 (in this group, S1 is S2)");
+        assert_eq!(in_group, Some(Step { to: Some(2), ..expected }));
         let expected = Step { kind: StepKind::Save, term: Some(4), to: None, ..expected };
         assert_eq!(step("S1 saves #5..#7, T4"), Some(expected));
     }
