@@ -42,8 +42,19 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     let stop = StopFlag::on_signals()?;
     if skips {
         if progress.skippable_failures().is_empty() {
-            progress.pending_suite().context("there is no torture test or twin to skip")?;
-            TestRound::new(&root, &folders, stop.clone(), false)?.run(&[])?;
+            let suite =
+                progress.pending_suite().context("there is no torture test or twin to skip")?;
+            let mut round = TestRound::new(&root, &folders, stop.clone(), false)?;
+            // A round does not reach the suite while a test of the course fails.
+            match round.run_suite(suite) {
+                Ok(true) => {
+                    round.run(&[])?;
+                }
+                Ok(false) => {}
+                Err(error) => {
+                    error_line!("warning: {error:#}");
+                }
+            }
         }
         Progress::read(&root, &folders)?.skip_failures()?;
     }
