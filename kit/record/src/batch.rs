@@ -150,8 +150,11 @@ impl Batch {
         self.outruns(earlier, seeds) || self.code_differs(earlier) && self.seeds_for_fix() >= seeds
     }
 
-    /// Like [`replaces`](Self::replaces), but keeps the evidence that a test failed only sometimes
-    /// or alone until it is fixed. `stored` are all earlier batches of the test, the oldest first.
+    /// Like [`replaces`](Self::replaces), but also keeps the batches of code whose failure is not
+    /// fixed yet. `stored` are all earlier batches of the test, the oldest first.
+    ///
+    /// For example, some code passes 99 seeds in one batch and fails one seed in the next. Only
+    /// both batches together show that the failure is rare, and that its fix needs many seeds.
     fn replaces_given_history(&self, earlier: &Batch, stored: &[Batch]) -> bool {
         if !self.replaces(earlier) {
             return false;

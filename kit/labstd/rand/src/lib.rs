@@ -45,7 +45,7 @@ pub fn rng() -> ThreadRng {
     ThreadRng::default()
 }
 
-/// [`rng()`] in 0.8.
+/// The name of [`rng()`] in rand 0.8.
 // An editor would not offer a renamed import under its new name.
 pub fn thread_rng() -> ThreadRng {
     rng()
