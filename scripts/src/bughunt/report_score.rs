@@ -1,5 +1,5 @@
 //! `bughunt --reports` scores failure reports: each must mention the details that its seeded bug
-//! lists under `Facts:`.
+//! lists under `Facts:`, and the report of the bug alone must equal the stored one.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,37 +9,40 @@ use anyhow::{Context, Result, ensure};
 use super::facts::{self, FunctionIndex};
 use super::options::Options;
 use super::runners::counts_as_caught;
+use super::stored_reports::{self, StoredReports};
 use super::temp_copy::TempCopy;
 use super::verify::{self, TIMEOUT};
 use super::{search, unless_interrupted};
 use crate::catalogue::{Patch, ReportCase, ReportCases, TestFilter};
 use crate::files::{self, error_context};
 use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{Test, Workspace};
+use crate::runner::workspace::{PLAIN_SOLUTION_PREFIX, Test, Workspace};
 use crate::runner::{Clock, Runner, Seeds};
 use crate::{copies, stdout};
 
 /// The default number of seeds within which the test of a case must fail.
 const MAX_SEEDS: u64 = 100;
 
-const TABLE_HEADER: &str =
-    "| case | alone | with a leak | with a second bug |\n|---|---|---|---|\n";
+const COLUMNS: [&str; 3] = ["alone", "with a leak", "with a second bug"];
 
 /// Runs cases, and counts their reports.
 struct Scorer<'a> {
+    root: &'a Path,
     options: &'a Options,
     runner: Runner,
     report_dir: PathBuf,
     cases: usize,
     /// For each column of the table, the number of reports that have all their facts.
-    complete_by_column: [usize; 3],
+    complete_by_column: Vec<usize>,
     /// The reports that lack a fact, and are not declared as incomplete.
     regressed: Vec<String>,
     /// The reports that are declared as incomplete, but now have all their facts.
     improved: Vec<String>,
+    /// The patches whose reports differ from the stored ones.
+    changed: Vec<String>,
 }
 
-/// Prints the score of the chosen patches. Returns whether no report has lost a fact.
+/// Prints the score of the chosen patches. Returns whether all reports are as expected.
 pub(super) fn run(
     root: &Path,
     options: &Options,
@@ -48,26 +51,58 @@ pub(super) fn run(
     stop: &StopFlag,
 ) -> Result<bool> {
     validate_bug_names(all, chosen, &options.split)?;
-    let report_dir = Workspace::at(root).target_folder()?.join("reports");
-    let copy = report_dir.join("tree");
-    let workspace = patch_all(root, options, all, &copy)?;
+    let workspace = patch_all(root, options, all, &report_dir(root)?.join("tree"))?;
+    score(root, options, chosen, &workspace, stop)
+}
+
+/// Does what [`run`] does, in a copy that already has the patches.
+pub(super) fn score<'a>(
+    root: &Path,
+    options: &Options,
+    chosen: impl IntoIterator<Item = &'a Patch>,
+    workspace: &Workspace,
+    stop: &StopFlag,
+) -> Result<bool> {
+    let columns = if options.adds_bugs() { &COLUMNS[..] } else { &COLUMNS[..1] };
     let runner = Runner::new(Clock::Virtual, Some(options.timeout(TIMEOUT)), stop.clone());
     let mut scorer = Scorer {
+        root,
         options,
         runner: runner.context("cannot create a temporary folder")?,
-        report_dir,
+        report_dir: report_dir(root)?,
         cases: 0,
-        complete_by_column: [0; 3],
+        complete_by_column: vec![0; columns.len()],
         regressed: Vec::new(),
         improved: Vec::new(),
+        changed: Vec::new(),
     };
-    stdout::print(TABLE_HEADER)?;
+    let rule = "---|".repeat(columns.len());
+    stdout::print(format!("| case | {} |\n|---|{rule}\n", columns.join(" | ")))?;
     for patch in chosen {
-        let scored = unless_interrupted(stop, scorer.score_patch(patch, &copy, &workspace));
+        let scored = unless_interrupted(stop, scorer.score_patch(patch, workspace));
         scored.with_context(|| patch.name.clone())?;
     }
     stdout::print(scorer.summary())?;
-    Ok(scorer.regressed.is_empty())
+    Ok(scorer.regressed.is_empty() && scorer.changed.is_empty())
+}
+
+/// Creates the folder for the whole output of each case.
+fn report_dir(root: &Path) -> Result<PathBuf> {
+    let folder = Workspace::at(root).target_folder()?.join("reports");
+    fs::create_dir_all(&folder).with_context(|| error_context("create", &folder))?;
+    Ok(folder)
+}
+
+/// Checks that each patch gives its stored reports without the other patches. The reports of
+/// kvraft, for example, show the state of the patched Raft.
+pub(super) fn check_independent(root: &Path, chosen: &[Patch]) -> Result<()> {
+    let metadata = Workspace::at(root).metadata()?;
+    for patch @ Patch { name, .. } in chosen {
+        let (lab, _) = patch.report_cases().with_context(|| format!("{name} has no `Facts:`"))?;
+        let is_layered = metadata.uses_plain_solution(&format!("{PLAIN_SOLUTION_PREFIX}{lab}"));
+        ensure!(!is_layered, "{lab} depends on another lab: use --reports --alone for {name}");
+    }
+    Ok(())
 }
 
 /// Checks the names of bugs in the headers and in `--split`. A service's bug may be in its Raft.
@@ -109,7 +144,7 @@ fn patch_all(root: &Path, options: &Options, all: &[Patch], copy: &Path) -> Resu
 }
 
 impl Scorer<'_> {
-    fn score_patch(&mut self, patch: &Patch, copy: &Path, workspace: &Workspace) -> Result<()> {
+    fn score_patch(&mut self, patch: &Patch, workspace: &Workspace) -> Result<()> {
         let Some((binary, cases)) = patch.report_cases() else { return Ok(()) };
         let wanted = &self.options.split;
         let mut list = cases.list.clone();
@@ -119,7 +154,7 @@ impl Scorer<'_> {
         }
         let mut functions = FunctionIndex::default();
         for file in patch.text.lines().filter_map(|line| line.strip_prefix("+++ b/")) {
-            let path = copy.join(file);
+            let path = workspace.manifest.with_file_name(file);
             let source = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
             functions.add_file(&path, &source)?;
         }
@@ -128,21 +163,30 @@ impl Scorer<'_> {
         }
         let whole = TestFilter { binary: binary.to_owned(), text: String::new() };
         let tests = verify::build_tests(workspace, &[whole])?;
+        let mut stored = StoredReports::read(self.root, patch)?;
         for case in &list {
             let test = tests.iter().find(|test| test.name() == case.test);
             let test = test.with_context(|| format!("{binary} has no test {}", case.test))?;
-            self.score_case(case, cases, test, &functions)?;
+            self.score_case(case, cases, test, &functions, &mut stored)?;
+        }
+        if self.options.renew {
+            stored.write(&cases.list)?;
+        } else if !self.root.join(stored_reports::FOLDER).exists() {
+            printing::error_line!("note: the catalogue stores no reports; --renew writes them");
+        } else if stored.print_diff(&cases.list)? {
+            self.changed.push(patch.name.clone());
         }
         Ok(())
     }
 
-    /// Scores the three reports of a case, and prints its row.
+    /// Scores the reports of a case, and prints its row.
     fn score_case(
         &mut self,
         case: &ReportCase,
         cases: &ReportCases,
         test: &Test,
         functions: &FunctionIndex,
+        stored: &mut StoredReports,
     ) -> Result<()> {
         let columns = [
             (case.name(), case.switch.clone()),
@@ -153,9 +197,13 @@ impl Scorer<'_> {
         self.cases += 1;
         let mut row = format!("| {} |", case.name());
         let mut likely_seeds = case.seeds.clone();
-        for (column, (name, switches)) in columns.into_iter().enumerate() {
+        for (column, (name, switches)) in (0..self.complete_by_column.len()).zip(columns) {
+            let failure = self.save_report(&name, test, &switches, &likely_seeds)?;
+            if column == 0 {
+                stored.set(case, failure.as_ref());
+            }
             let mut lacking = Vec::new();
-            if let Some((seed, report)) = self.save_report(&name, test, &switches, &likely_seeds)? {
+            if let Some((seed, report)) = failure {
                 likely_seeds.insert(0, seed);
                 for fact in case.facts.iter().filter(|it| !facts::has_fact(&report, it, functions))
                 {
@@ -210,15 +258,18 @@ impl Scorer<'_> {
     }
 
     fn summary(&self) -> String {
-        let [alone, leak, second] = self.complete_by_column;
+        let counts = Vec::from_iter(self.complete_by_column.iter().map(usize::to_string));
         let mut text = format!(
-            "| complete, of {} | {alone} | {leak} | {second} |\n\nthe reports are in {}\n",
+            "| complete, of {} | {} |\n\nthe reports are in {}\n",
             self.cases,
+            counts.join(" | "),
             printing::escaped_name(&self.report_dir)
         );
-        for (heading, names) in
-            [("complete, but in `Incomplete:`", &self.improved), ("lost facts", &self.regressed)]
-        {
+        for (heading, names) in [
+            ("changed (read the diff, then run --reports --renew)", &self.changed),
+            ("complete, but in `Incomplete:`", &self.improved),
+            ("lost facts", &self.regressed),
+        ] {
             if !names.is_empty() {
                 text += &format!("{heading}: {}\n", printing::escaped(&names.join(" ")));
             }

@@ -160,6 +160,7 @@ struct Package {
 
 #[derive(Deserialize)]
 struct Dependency {
+    name: String,
     path: Option<PathBuf>,
 }
 
@@ -238,6 +239,12 @@ impl Metadata {
         let mut lab = self.lab(self.packages.iter().find(|it| it.name == "plain-tests")?);
         lab.binaries.retain(|binary| binary == name);
         (!lab.binaries.is_empty()).then(|| Lab { package: name.to_owned(), ..lab })
+    }
+
+    /// Returns whether a plain solution, such as `plain-kvraft`, depends on another one.
+    pub(crate) fn uses_plain_solution(&self, package: &str) -> bool {
+        let own = self.packages.iter().filter(|it| it.name == package);
+        own.flat_map(|it| &it.dependencies).any(|it| it.name.starts_with(PLAIN_SOLUTION_PREFIX))
     }
 
     /// Returns the year of the course, if the workspace comes from `scripts/handout`.

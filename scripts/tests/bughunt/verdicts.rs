@@ -146,6 +146,43 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
     }
 }
 
+/// Code that prints a report for the bugs `a` and `b`, with details that vary between runs.
+const BUGS_WITH_REPORTS: &str = r#"let bug = std::fs::read_to_string("SPLIT").or(std::env::var("SPLIT")).unwrap();
+    let breaks = |name| bug == name;
+    let (id, folder) = (std::process::id(), env!("CARGO_MANIFEST_DIR"));
+    println!("--- FAIL: S1 votes twice with {bug}\n  at src/a.rs:{id}:9: {folder}/b.rs:{id}, {folder}/{id}.html");
+    println!("seed 0x1; to run it again:\n  {id}");
+    breaks("a") || breaks("b") || breaks("leak") && breaks("mild")"#;
+
+#[test]
+fn a_changed_report_is_a_diff_until_it_is_renewed() {
+    let header = "Missed: leak mild\nFacts: a in votes_X: S1\nFacts: b in votes_X: votes\n\
+                  Leak: leak\nSecond: mild\n";
+    let sandbox = sandbox(&[("rules/vote", "as labelled", header, BUGS_WITH_REPORTS)]);
+    let renew = |arguments: &str| {
+        let mut command = sandbox.bughunt(&format!("--reports --renew {arguments}"));
+        (command.output().unwrap().status.code(), sandbox.read("course/bugs/reports/vote.txt"))
+    };
+    let case = |bug: &str, verb: &str| {
+        format!(
+            "case {bug} in votes_X, seed 1\n  --- FAIL: S1 {verb} twice with {bug}\n    \
+             at src/a.rs:N: b.rs:N, FILE.html\n"
+        )
+    };
+    assert_eq!(renew(""), (Some(0), [case("a", "votes"), case("b", "votes")].join("\n")));
+    sandbox.run(0, "--reports --alone");
+
+    let path = "course/bugs/rules/vote.patch";
+    sandbox.write(path, &sandbox.read(path).replace("S1 votes", "S1 leads"));
+    for arguments in ["--reports --alone --split a", "rules --with-reports --seeds 1"] {
+        let stdout = sandbox.run(1, arguments).stdout;
+        let diff = "-  --- FAIL: S1 votes twice with a\n+  --- FAIL: S1 leads twice with a\n";
+        assert!(stdout.contains(diff) && stdout.contains("--renew): rules/vote\n"), "{stdout}");
+    }
+    assert_eq!(renew("--split a"), (Some(0), [case("a", "leads"), case("b", "votes")].join("\n")));
+    assert_eq!(renew("").0, Some(1), "a renewal does not excuse the lost fact of b");
+}
+
 const HANGING_CODE: &str = "loop { std::thread::park(); }";
 
 /// Code that reports a violated invariant, unless `LAB_VIEWS` disables these checks.
