@@ -237,8 +237,10 @@ impl Scorer<'_> {
         switches: &str,
         likely_seeds: &[u64],
     ) -> Result<Option<(u64, String)>> {
-        // The width of the user's terminal must not split the words of a fact.
-        let variables = [("SPLIT".into(), switches.into()), ("COLUMNS".into(), "100000".into())];
+        // The width of the user's terminal must not split the words of a fact. A backtrace is slow,
+        // and would name functions that the report lacks.
+        let variables = [("SPLIT", switches), ("COLUMNS", "100000"), ("RUST_BACKTRACE", "0")];
+        let variables = variables.map(|(name, value)| (name.into(), value.into()));
         let test = Test { env_vars: variables.into(), ..test.clone() };
         let path = self.report_dir.join(name.replace([':', '/'], "-") + ".txt");
         let seeds = Seeds {
