@@ -21,9 +21,11 @@ CAPABILITIES = {
 ASK_AGAIN = {-32801, -32802}
 
 # All names in these modules are checked.
-MODULES = """std::sync std::sync::atomic std::sync::mpsc std::thread std::time std::collections
-    parking_lot crossbeam_channel rand rand::rngs""".split()
-OTHER_PATHS = "std::thread std::time std::hint::spin_loop std::hash::RandomState".split()
+MODULES = [
+    "std::sync", "std::sync::atomic", "std::sync::mpsc", "std::thread", "std::time",
+    "std::collections", "parking_lot", "crossbeam_channel", "rand", "rand::rngs",
+]
+OTHER_PATHS = ["std::thread", "std::time", "std::hint::spin_loop", "std::hash::RandomState"]
 # std has unrelated items with these names, such as `cmp::Ordering` and `rc::Weak`.
 AMBIGUOUS = {"IntoIter", "Iter", "Ordering", "Result", "Weak", "prelude"}
 # The server offers an item under only one of its names.
