@@ -160,6 +160,46 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_linux: bool,
+    /// The writes that certainly explain a wrong result, the most important first.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub writes: Vec<SuspectWrite>,
+    /// What the check has compared at `servers`: `role`, `term` or `applied`.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub compared: Option<String>,
+}
+
+/// A client's write that explains a wrong result.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct SuspectWrite {
+    /// The time of the call, as in [`Operation::call`].
+    pub call: i64,
+    /// The value, or the beginning of a long one.
+    pub value: String,
+    /// How it relates to the result.
+    pub role: WriteRole,
+}
+
+impl SuspectWrite {
+    /// Names a write.
+    pub fn new(call: i64, value: &str, role: WriteRole) -> Self {
+        SuspectWrite { call, value: printing::prefix(value, HEAD_TAIL_CHARS).to_owned(), role }
+    }
+}
+
+/// How a write relates to a wrong result.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum WriteRole {
+    /// The value begins with this put.
+    First,
+    /// The result lacks its effect.
+    Missing,
+    /// The result has its effect a second time.
+    Repeated,
 }
 
 /// An invariant violation, and the step that caused it.
@@ -254,6 +294,12 @@ impl Finding {
     pub fn servers(mut self, servers: impl AsRef<[usize]>) -> Self {
         self.servers.extend(servers.as_ref().iter().filter_map(to_u64));
         self
+    }
+
+    /// Adds what the check has compared at its servers.
+    #[doc(hidden)]
+    pub fn compared(self, field: impl Display) -> Self {
+        Finding { compared: Some(field.to_string()), ..self }
     }
 
     /// Says whether the check assumes timely servers.

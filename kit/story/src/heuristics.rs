@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use record::debug::split;
+use record::description::Change;
 
 pub(crate) const SHARD_COUNTS: RangeInclusive<usize> = 10..=12;
 
@@ -25,16 +26,30 @@ pub(crate) enum Counter {
 
 pub(crate) fn counter_kind(name: &str) -> Option<Counter> {
     let own = name.strip_suffix(".num").unwrap_or(name);
-    let is_filler = |word: &&str| {
-        matches!(*word, "cur" | "curr" | "current" | "last" | "index" | "idx" | "num")
-    };
-    match Vec::from_iter(leaf_name(own).split('_').filter(|word| !is_filler(word)))[..] {
+    match main_words(own)[..] {
         ["config" | "cfg"] => Some(Counter::Config),
         [] if name == CONFIG_NUM_FIELD => Some(Counter::Config),
         ["commit" | "committed"] => Some(Counter::Commit),
         ["applied"] => Some(Counter::Applied),
         _ => None,
     }
+}
+
+/// Returns the words of a field's name that tell it from others: `applied` for `last_applied`.
+fn main_words(name: &str) -> Vec<&str> {
+    let is_filler = |word: &&str| {
+        matches!(*word, "cur" | "curr" | "current" | "last" | "index" | "idx" | "num")
+    };
+    leaf_name(name).split('_').filter(|word| !is_filler(word)).collect()
+}
+
+/// Returns whether a change concerns what a check has compared, such as `role` or `term`.
+pub(crate) fn is_change_of(compared: &str, Change { path, old, new, .. }: &Change) -> bool {
+    let words = main_words(path);
+    // A solution may write a role as `Leader`, as `is_leader: true`, or as `state: 2`.
+    let is_leader = |value: &&String| mentions_leader(if *value == "true" { path } else { value });
+    words == [compared]
+        || compared == "role" && (words == ["state"] || [old, new].iter().any(is_leader))
 }
 
 pub(crate) fn is_config_number(name: &str) -> bool {

@@ -9,7 +9,7 @@ mod transfers;
 
 use record::description::Change;
 use record::story::Life;
-use record::{FailureKind, Finding};
+use record::{FailureKind, Finding, WriteRole};
 
 use crate::causes::latest_fault;
 use crate::evidence::Evidence;
@@ -55,6 +55,8 @@ struct KeyHistory<'a> {
     /// The writes that the result contradicts, and their accepted calls.
     suspect_writes: Vec<&'a Operation<'a>>,
     write_calls: Vec<usize>,
+    /// Whether the check has named these writes. Otherwise they are a guess.
+    are_certain: bool,
     transfers: Transfers,
 }
 
@@ -69,10 +71,18 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
     }
     let (wrong_op, other_ops): (Vec<_>, Vec<_>) =
         ops.for_key(target.key).partition(|it| it.calls.contains(&target.read));
-    let suspect_writes = ops.suspect_writes(target.read, &other_ops, finding);
+    let named =
+        finding.writes.iter().filter_map(|it| Some((ops.find_write(target.key, it)?, it.role)));
+    let named = Vec::from_iter(named);
+    let suspect_writes = if named.is_empty() {
+        ops.guess_writes(target.read, &other_ops, finding)
+    } else {
+        named.iter().map(|&(write, _)| write).collect()
+    };
     let write_calls =
         Vec::from_iter(suspect_writes.iter().flat_map(|write| ops.accepted_calls(write)));
-    let transfers = transfers::find(run, &groups, &ops, target, suspect_writes.first().copied());
+    let write = suspect_writes.first().map(|&it| (it, overwritten_at(&ops, &named)));
+    let transfers = transfers::find(run, &groups, &ops, target, write);
     if wrong_op.is_empty() && other_ops.is_empty() && transfers.steps.is_empty() {
         return None;
     }
@@ -86,11 +96,26 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
         other_ops,
         suspect_writes,
         write_calls,
+        are_certain: !named.is_empty(),
         transfers,
     };
     let steps = history.ranked_steps();
     let evidence = history.evidence(&steps);
     Some((steps, evidence))
+}
+
+/// Returns the step after which a put may explain why the key lacks the first of these writes.
+fn overwritten_at(ops: &Operations, named: &[(&Operation, WriteRole)]) -> usize {
+    match named {
+        // The result has this write, so nothing has lost it.
+        [(_, WriteRole::Repeated), ..] => 0,
+        [(write, _), .., (put, WriteRole::First)] => {
+            let written = ops.accepted_calls(write).first().copied();
+            let again = ops.accepted_calls(put).into_iter().find(|&call| Some(call) > written);
+            again.unwrap_or(usize::MAX)
+        }
+        _ => usize::MAX,
+    }
 }
 
 impl KeyHistory<'_> {
@@ -110,6 +135,7 @@ impl KeyHistory<'_> {
             Vec::from_iter(accepted.flat_map(|&it| recovery_steps(self.run, it, since)));
         let mut steps = [
             vec![read],
+            if self.are_certain { self.write_calls.clone() } else { Vec::new() },
             self.recoveries_between_duplicates(),
             essential_steps,
             Vec::from_iter(self.ops.write_to_other_key(read, key)),
@@ -139,18 +165,28 @@ impl KeyHistory<'_> {
     /// The wrong reply, the rest of its operation, and the writes that it contradicts.
     fn essential_steps(&self) -> Vec<usize> {
         let mut steps = vec![self.target.read];
-        for operation in self.wrong_op.iter().chain(&self.suspect_writes) {
+        for operation in self.wrong_op.iter().chain(self.main_writes()) {
             steps.extend(self.ops.relevant_steps(operation));
         }
         steps
     }
 
+    /// The writes that are shown in detail. Further named writes get only their accepted calls, to
+    /// leave room for the step that has lost them.
+    fn main_writes(&self) -> &[&Operation<'_>] {
+        if self.are_certain { &self.suspect_writes[..1] } else { &self.suspect_writes }
+    }
+
     /// A server may forget a write between two copies of its request.
     fn recoveries_between_duplicates(&self) -> Vec<usize> {
-        let calls =
-            self.suspect_writes.first().map(|it| self.ops.accepted_calls(it)).unwrap_or_default();
-        let ends = calls.iter().min().zip(calls.iter().max());
-        ends.map(|(&first, &last)| recovery_steps(self.run, last, first)).unwrap_or_default()
+        let count = if self.are_certain { usize::MAX } else { 1 };
+        let mut steps = Vec::new();
+        for write in self.suspect_writes.iter().take(count) {
+            if let [first, .., last] = self.ops.accepted_calls(write)[..] {
+                steps.extend(recovery_steps(self.run, last, first));
+            }
+        }
+        steps
     }
 
     /// The deciding calls that a replaced leader has answered.
@@ -212,6 +248,8 @@ impl KeyHistory<'_> {
 
     /// Annotates the chosen steps, and counts the omitted rejections.
     fn evidence(self, steps: &[usize]) -> Evidence {
+        let mut shown_in_full = vec![self.target.read];
+        shown_in_full.extend(self.main_writes().iter().filter_map(|write| write.final_call));
         let KeyHistory {
             run, target, transfers: Transfers { mut remarks, mut rejected, .. }, ..
         } = self;
@@ -231,8 +269,6 @@ impl KeyHistory<'_> {
         // Abbreviated steps keep the texts in `values`. A shard controller has no key, so keep the
         // field with the configuration's number instead.
         values.push(if info.has_keys { info.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
-        let mut shown_in_full = vec![target.read];
-        shown_in_full.extend(self.suspect_writes.iter().filter_map(|write| write.final_call));
         Evidence { values, shown_in_full, remarks, key_info: Some(info), ..Evidence::default() }
     }
 }

@@ -385,3 +385,23 @@ fn a_short_history_is_whole_and_a_long_one_keeps_its_rejected_write() {
         run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), texts);
     }
 }
+
+#[test]
+fn the_last_change_of_the_compared_field_is_shown_in_any_style() {
+    for (name, old, new) in
+        [("mode", "Candidate", "Leader"), ("is_leader", "false", "true"), ("state", "1", "2")]
+    {
+        let mut run = TraceBuilder::new();
+        for n in 0..60 {
+            // The role changes early, and later changes of other fields are rarer.
+            let role = if n < 20 && n % 2 == 0 { old } else { new };
+            let text = format!("Raft {{ {name}: {role}, field{}: {n} }}", n.max(19));
+            run.add(Some(0), json!({"kind": "state", "of": 100 + n, "peer": 0, "text": text}));
+        }
+        let finding = Finding::new(FailureKind::WrongResult).servers([0]).compared("role");
+        let story = Told::new(run.steps, &finding).story;
+        let first = story.steps.iter().find(|step| step.rank == 0).unwrap();
+        assert!(first.text.contains(&format!("{name} {old} → {new}")), "{first:?}");
+        assert_eq!(first.number, 19);
+    }
+}

@@ -119,6 +119,27 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
 }
 
 #[test]
+fn links_of_different_groups_stay_apart_and_the_awaited_group_comes_first() {
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoProgress));
+    for (peer, name) in (0..).zip(["a-0", "a-1", "b-0", "b-1"]) {
+        run.add(0, None, 0, What::Name { peer, name });
+    }
+    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+    run.send_from_test(2, "Kv.Get", "1");
+    for _ in 0..20 {
+        run.now += 500 * MS;
+        run.call([0, 1], "R.Append", r#"{"commit":231}"#, Some("true"));
+        run.call([2, 3], "R.Append", r#"{"commit":0}"#, Some("true"));
+    }
+    let report = run.report();
+    let [stuck, healthy] = ["S2 → S3 Append", "S0 → S1 Append"].map(|it| report.find(it).unwrap());
+    assert!(
+        stuck < healthy && report.contains("commit=0") && !report.contains("similar"),
+        "{report}"
+    );
+}
+
+#[test]
 fn the_last_call_may_be_one_to_a_crashed_server() {
     let mut run = FakeRun::new();
     run.call([0, 1], "R.Transfer", "1", Some("true"));

@@ -115,7 +115,9 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     };
     if !is_right {
         let what = format!("S{SENDER} has the wrong term or role after a reply to {call}");
-        play.stage().mismatch(&what, &expected, &describe(after));
+        let compared = if leads == led { "term" } else { "role" };
+        let finding = tester::finding!(WrongResult { servers: [SENDER], compared });
+        play.stage().mismatch_with(finding, &what, &expected, &describe(after));
     }
     check_restart(play, now.min(reply.max(present)));
 }
@@ -178,7 +180,8 @@ fn check_restart(play: &Play, entered: u64) {
     if restored < entered {
         let what = format!("S{SENDER} restarts in an earlier term than it had reached");
         let found = format!("term {restored} after a restart");
-        play.stage().mismatch(&what, &format!("term {entered}"), &found);
+        let finding = tester::finding!(WrongResult { servers: [SENDER], compared: "term" });
+        play.stage().mismatch_with(finding, &what, &format!("term {entered}"), &found);
     }
 }
 

@@ -64,7 +64,9 @@ pub(super) fn score<'a>(
     stop: &StopFlag,
 ) -> Result<bool> {
     let columns = if options.adds_bugs() { &COLUMNS[..] } else { &COLUMNS[..1] };
-    let runner = Runner::new(Clock::Virtual, Some(options.timeout(TIMEOUT)), stop.clone());
+    // A report replays its run, so a limit that suits the hunt may be too short on a busy machine.
+    let timeout = if options.with_reports { TIMEOUT } else { options.timeout(TIMEOUT) };
+    let runner = Runner::new(Clock::Virtual, Some(timeout), stop.clone());
     let mut scorer = Scorer {
         root,
         options,

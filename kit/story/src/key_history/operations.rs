@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::Finding;
+use record::{Finding, SuspectWrite};
 
 use super::groups::Groups;
 use crate::payload::{self, strings};
@@ -12,6 +12,9 @@ use crate::steps::Kind;
 
 /// How many of an operation's first calls, and of its last calls, are shown.
 const HEAD_TAIL_CALLS: usize = 2;
+
+/// A history gives each call its own time, so it may add a few nanoseconds to that of the step.
+const MAX_HISTORY_SKEW_NANOS: u64 = 1000;
 
 pub(super) struct Operation<'a> {
     /// The index of its first step.
@@ -159,6 +162,12 @@ impl<'a> Operations<'a> {
     pub(super) fn relevant_steps(&self, operation: &Operation) -> Vec<usize> {
         let run = self.run;
         let mut steps = Vec::from_iter(operation.final_call);
+        // A clerk's result may differ from its last reply.
+        if run[operation.start].is_rejected
+            || operation.final_call.is_some_and(|it| self.is_rejection(it))
+        {
+            steps.push(operation.start);
+        }
         steps.extend(self.accepted_calls(operation));
         let mut doubtful = operation.calls.clone();
         doubtful.retain(|call| operation.value.is_some() && !steps.contains(call));
@@ -169,13 +178,16 @@ impl<'a> Operations<'a> {
             }
         });
         steps.extend(first_and_last(doubtful));
-        // A clerk's result may differ from its last reply.
-        if run[operation.start].is_rejected
-            || operation.final_call.is_some_and(|it| self.is_rejection(it))
-        {
-            steps.push(operation.start);
-        }
         steps
+    }
+
+    /// Returns the operation of a write that the check has named.
+    pub(super) fn find_write(&self, key: &str, write: &SuspectWrite) -> Option<&Operation<'a>> {
+        let skew = |it: &Operation| self.run[it.start].t.abs_diff(write.call as u64);
+        let value = payload::normalize_string(&write.value);
+        self.for_key(key)
+            .filter(|it| it.value.is_some() && skew(it) <= MAX_HISTORY_SKEW_NANOS)
+            .min_by_key(|it| (it.value != Some(value.as_str()), skew(it)))
     }
 
     /// Returns whether a result lacks a value between those of the earlier and the later writes.
@@ -193,9 +205,11 @@ impl<'a> Operations<'a> {
         result.get(range).is_some_and(|part| !part.contains(write.value.unwrap_or_default()))
     }
 
-    /// Returns the write that a read got wrong, and the write whose value it returned instead. A
+    /// Guesses the write that a read got wrong, and the write whose value it returned instead. A
     /// read gets a write wrong if it has the value twice, or lacks it but has an earlier one.
-    pub(super) fn suspect_writes<'b>(
+    ///
+    /// The check names no write if values repeat, or if it has no history.
+    pub(super) fn guess_writes<'b>(
         &self,
         read: usize,
         others: &[&'b Operation<'a>],
@@ -242,6 +256,9 @@ impl<'a> Operations<'a> {
             suspect_writes.extend(resent.take(2));
             suspect_writes.extend(latest.map(|at| writes[at]));
         }
+        // A put that runs again overwrites the later writes. A short value may be there by chance.
+        let first = oldest.map(|at| writes[at]).filter(|it| self.accepted_calls(it).len() > 1);
+        suspect_writes.extend(first.filter(|it| value(it).is_some_and(|it| it.len() > 3)));
         suspect_writes
     }
 }

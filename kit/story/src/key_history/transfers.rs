@@ -22,13 +22,14 @@ pub(super) struct Transfers {
     pub(super) remarks: BTreeMap<usize, String>,
 }
 
-/// `write` is the operation that the wrong read contradicts.
+/// `write` is the operation that the wrong read contradicts, with the step at which a put may have
+/// overwritten it.
 pub(super) fn find(
     run: &Run,
     groups: &Groups,
     operations: &Operations,
     target: TargetKey,
-    write: Option<&Operation>,
+    write: Option<(&Operation, usize)>,
 ) -> Transfers {
     let mut calls = Vec::from_iter(0..run.steps.all.len());
     calls.retain(|&call| groups.is_service_call(&run[call]) && !operations.contains_call(call));
@@ -52,7 +53,7 @@ pub(super) fn find(
         transfers.add(run, operations, attempts);
     }
     transfers.steps.sort_unstable();
-    let written = write.and_then(|write| operations.accepted_calls(write).first().copied());
+    let written = write.and_then(|(write, _)| operations.accepted_calls(write).first().copied());
     let lost = transfers.add_remarks(
         run,
         &methods_with_data(run, &calls, operations),
@@ -101,7 +102,7 @@ impl Transfers {
         run: &Run,
         with_data: &BTreeSet<&str>,
         TargetKey { key, .. }: TargetKey,
-        write: Option<&Operation>,
+        write: Option<(&Operation, usize)>,
         written: Option<usize>,
     ) -> Option<usize> {
         let mut lost = None;
@@ -117,7 +118,8 @@ impl Transfers {
                     payloads(step).all(|text| !is_truncated(text) && !text.contains(it));
                 step.reply.is_some() && survives_encoding(it) && is_absent
             };
-            let missing = write.and_then(|write| write.value).filter(|&value| lacks(value));
+            let expected = write.filter(|&(_, overwritten)| call < overwritten);
+            let missing = expected.and_then(|(write, _)| write.value).filter(|&value| lacks(value));
             let remark = match missing {
                 _ if lacks(key) => format!("without \"{key}\""),
                 _ if !has_key(step, key) => continue,

@@ -10,8 +10,9 @@ use super::faults::Faults;
 use super::message_stats::{MessageStats, reply_kind};
 use super::threads::Threads;
 use crate::collections::IdMap;
+use crate::heuristics;
 use crate::rejections::is_wrong_leader;
-use crate::steps::Party;
+use crate::steps::{Party, group};
 
 /// The reply kinds counted separately for each link. The last one absorbs any further kinds.
 const MAX_REPLY_KINDS: usize = 6;
@@ -164,7 +165,9 @@ impl RpcStats {
         client: Option<&Party>,
         behind: &[u64],
         faults: &Faults,
+        names: &[(u64, String)],
     ) -> Vec<Link> {
+        let awaited = self.awaited_groups(cutoff, client, names);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, counts) in &self.counts {
             let is_blocked = key.is_blocked(faults) && counts.replies.is_empty();
@@ -175,8 +178,11 @@ impl RpcStats {
                 let is_unrelated = !is_from_client && !endpoints.any(|id| behind.contains(&id));
                 let kind = counts.most_common_reply().map(|(kind, _)| kind);
                 let label = (&key.method, key.from.server().is_some(), kind);
+                let ends = key.replica_groups(names);
+                let is_elsewhere = !is_from_client && !ends.iter().any(|it| awaited.contains(it));
                 groups.entry(label).or_default().push((
                     is_unrelated,
+                    is_elsewhere,
                     Reverse(counts.requests.count),
                     key,
                 ));
@@ -186,7 +192,7 @@ impl RpcStats {
         let mut groups = Vec::from_iter(groups.into_values());
         groups.iter_mut().for_each(|group| group.sort_unstable());
         groups.sort_by_key(|group| {
-            let (is_unrelated, Reverse(count), key) = group[0];
+            let (is_unrelated, _, Reverse(count), key) = group[0];
             (is_unrelated, count < MIN_LOOP_CALLS, group.len(), self.counts[key].is_wrong_leader())
         });
         // List every method once before repeating any. Servers and clients count separately,
@@ -195,10 +201,12 @@ impl RpcStats {
         let mut links: Vec<Link> = Vec::new();
         let mut further = Vec::new();
         let mut to_followers = Vec::new();
+        let mut of_other_groups = Vec::new();
         for group in groups {
             let (.., key) = group[0];
-            let mut link = self.counts[key].to_link(key);
-            link.similar = group[1..].iter().map(|(.., it)| (it.from.to_string(), it.to)).collect();
+            let mut merged = self.merge_links(group.iter().map(|&(.., key)| key), names);
+            let link = merged.remove(0);
+            of_other_groups.extend(merged);
             if listed.insert((key.name(), key.from.server().is_some())) {
                 links.push(link);
             } else if self.counts[key].is_wrong_leader() {
@@ -207,7 +215,42 @@ impl RpcStats {
                 further.push(link);
             }
         }
-        [links, further, to_followers].concat()
+        [links, further, to_followers, of_other_groups].concat()
+    }
+
+    /// Returns the first link between each two replica groups, and lists the others as similar to
+    /// it. A group that is stuck may send the same kinds of messages as a healthy one.
+    fn merge_links<'a>(
+        &self,
+        keys: impl Iterator<Item = &'a LinkKey>,
+        names: &[(u64, String)],
+    ) -> Vec<Link> {
+        let mut links: Vec<(_, Link)> = Vec::new();
+        for key in keys {
+            let ends = key.replica_groups(names);
+            match links.iter_mut().find(|(known, _)| *known == ends) {
+                Some((_, link)) => link.similar.push((key.from.to_string(), key.to)),
+                None => links.push((ends, self.counts[key].to_link(key))),
+            }
+        }
+        links.into_iter().map(|(_, link)| link).collect()
+    }
+
+    /// Returns the replica groups that a client still calls. The controller counts only if the
+    /// client calls no other group, because a client also queries it while it waits for a shard.
+    fn awaited_groups<'a>(
+        &self,
+        cutoff: u64,
+        client: Option<&Party>,
+        names: &'a [(u64, String)],
+    ) -> Vec<Option<&'a str>> {
+        let recent = self.counts.iter().filter(|(_, it)| it.last >= cutoff).map(|(key, _)| key);
+        let mut keys = Vec::from_iter(recent.chain(self.ongoing.iter().map(|(_, call)| &call.key)));
+        keys.retain(|key| Some(&key.from) == client && key.to.is_some());
+        if keys.iter().any(|key| !heuristics::asks_for_config(key.name())) {
+            keys.retain(|key| !heuristics::asks_for_config(key.name()));
+        }
+        keys.iter().map(|key| key.replica_groups(names)[1]).collect()
     }
 
     /// Returns the last call of each method that none of these links has, the latest first. Before
@@ -255,6 +298,12 @@ impl RpcStats {
 impl LinkKey {
     fn is_blocked(&self, faults: &Faults) -> bool {
         self.to.is_some_and(|to| faults.blocks(self.from.server(), to))
+    }
+
+    /// Returns the replica groups of the caller and the receiver. A client has none.
+    fn replica_groups<'a>(&self, names: &'a [(u64, String)]) -> [Option<&'a str>; 2] {
+        let name = |id| names.iter().find(|it| it.0 == id).map_or("", |(_, name)| name);
+        [self.from.server(), self.to].map(|id| Some(group(name(id?))))
     }
 
     pub(super) fn name(&self) -> &str {

@@ -36,6 +36,7 @@ mod history;
 mod many_clients;
 mod put_hash;
 mod speed;
+mod wrong_value;
 
 use labrpc::ClientEnd;
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use porcupine::{
     Limits, Model, Operation, Page, Report, Verdict, check_operations_verbose, explain,
 };
+use record::SuspectWrite;
 use record::bundle::{self, Operation as TimelineOp};
 
 use super::fault_annotations::annotations;
@@ -20,7 +21,9 @@ pub struct CheckedPage {
     /// The operation that makes the history not linearizable, if there is one.
     pub reason: Option<String>,
     /// The operations of the history, for the timeline.
-    pub(super) operations: Vec<TimelineOp>,
+    pub(crate) operations: Vec<TimelineOp>,
+    /// The writes that certainly explain `reason`.
+    pub(crate) writes: Vec<SuspectWrite>,
 }
 
 impl CheckedPage {
@@ -40,12 +43,11 @@ impl CheckedPage {
         }
     }
 
-    /// Marks a write that was applied more than once, and prepends a line to the reason.
-    pub(crate) fn mark_duplicate<I, O>(&mut self, write: &Operation<I, O>, line: &str) {
+    /// Marks a write that was applied more than once.
+    pub(crate) fn mark_duplicate<I, O>(&mut self, write: &Operation<I, O>) {
         for op in &mut self.operations {
             op.doubled |= (op.client, op.call) == (write.client, write.call);
         }
-        self.prepend_reason(line);
     }
 
     /// Prepends a line to the reason that summarizes the error.
@@ -113,6 +115,7 @@ impl Frame {
             html,
             reason: explain(model, history, report),
             operations: timeline_ops::from_history(model, history, report),
+            writes: Vec::new(),
         }
     }
 }

@@ -79,7 +79,8 @@ impl<R: Calls> HistoryChecker<R> {
                 // Finding the operation takes longer than finding the verdict.
                 let mut limits = self.limits();
                 limits.time = limits.time.map(|time| 10 * time);
-                let CheckedPage { html, reason, operations } = self.page(limits);
+                let CheckedPage { html, reason, operations, writes } = self.page(limits);
+                finding.writes = writes;
                 finding.operations = first_violations(operations);
                 finding.key = finding.operations.first().and_then(|first| first.key.clone());
                 let line = match context.keeps_bundle() {

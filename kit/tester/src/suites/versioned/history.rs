@@ -1,10 +1,11 @@
 //! Checks histories of get and versioned put, and explains contradictory results.
 
-use porcupine::versioned::VersionedOutput::{NoKey, Value, Written, WrongVersion};
+use porcupine::versioned::VersionedOutput::{Maybe, NoKey, Value, Written, WrongVersion};
 use porcupine::versioned::{
     ReadAwareVersionedModel, VersionedInput, VersionedModel, VersionedOutput,
 };
 use porcupine::{Limits, Operation, Verdict};
+use record::{SuspectWrite, WriteRole};
 
 use crate::clients::value_format::Elided;
 use crate::clients::{self, Calls, CheckedPage, Frame};
@@ -41,13 +42,25 @@ impl Calls for VersionedCalls {
     ) -> CheckedPage {
         let faster = || ReadAwareVersionedModel::of(history);
         let mut page = frame.checked_page(&VersionedModel, faster, history, limits);
-        let line = page.violations(history).into_iter().find_map(|one| {
-            let mut others = history.iter().rev().filter(|it| it.input.key() == one.input.key());
-            others.find_map(|other| {
-                find_conflict(history, one, other).or_else(|| find_conflict(history, other, one))
-            })
+        let conflict = page.violations(history).into_iter().find_map(|one| {
+            let others = history.iter().rev().filter(|it| it.input.key() == one.input.key());
+            let pairs = others.flat_map(|other| [(one, other), (other, one)]);
+            // If a read also lacks a put that returned Ok, the server has lost data, and a Maybe
+            // may well be right.
+            let (maybe, certain): (Vec<_>, Vec<_>) =
+                pairs.partition(|(_, put)| put.output == Maybe);
+            let mut pairs = certain.into_iter().chain(maybe);
+            pairs.find_map(|(one, put)| Some((find_conflict(history, one, put)?, put)))
         });
-        if let Some(line) = line {
+        if let Some((line, put)) = conflict {
+            if let (VersionedInput::Put { value, version, .. }, Maybe) = (&put.input, &put.output) {
+                page.prepend_reason(&format!(
+                    "Maybe promises that the key no longer has version {version}: either this put \
+                     or another one has changed it"
+                ));
+                let write = SuspectWrite::new(put.call, &value.to_string(), WriteRole::Missing);
+                page.writes.push(write);
+            }
             page.prepend_reason(&line);
         }
         page
@@ -81,10 +94,40 @@ fn find_conflict(history: &[VersionedOp], one: &VersionedOp, put: &VersionedOp) 
         {
             ("succeeds with the same version as", "Ok too")
         }
+        (_, _, Maybe) if is_earlier => {
+            stale = find_unchanged_version(history, one, put)?;
+            (stale.as_str(), "Maybe")
+        }
         _ => return None,
     };
     let put = format!("client {}'s put({}, {version})", put.client, Elided(&value.to_string()));
     Some(format!("client {} {what} {put}, for which the clerk returned {result}", one.client))
+}
+
+/// Describes how an operation shows that the key still had the version of a put after that put.
+fn find_unchanged_version(
+    history: &[VersionedOp],
+    one: &VersionedOp,
+    put: &VersionedOp,
+) -> Option<String> {
+    let VersionedInput::Put { version, .. } = put.input else { return None };
+    let what = match (&one.input, &one.output) {
+        (_, Value(_, found)) if *found == version => format!("still reads version {version} after"),
+        (_, NoKey) if version == 0 => "finds no key after".to_owned(),
+        (VersionedInput::Put { version: its, .. }, Written) if *its == version => {
+            "succeeds with the same version after".to_owned()
+        }
+        _ => return None,
+    };
+    // A put for a future version rightly fails, and the key may get that version later.
+    let mut earlier = history.iter().filter(|it| it.ret < put.call);
+    let shows_version = |it: &VersionedOp| match (&it.input, &it.output) {
+        _ if it.input.key() != put.input.key() => false,
+        (_, Value(_, found)) => *found >= version,
+        (VersionedInput::Put { version: its, .. }, Written | Maybe) => *its >= version - 1,
+        _ => false,
+    };
+    (version == 0 || earlier.any(shows_version)).then_some(what)
 }
 
 #[cfg(test)]
@@ -101,12 +144,19 @@ mod tests {
             (Written, 3, &get, NoKey, "finds no key"),
             (Written, 1, &put, Written, "the same version"),
             (Written, 1, &get, Value("u".into(), 1), "nothing to say"),
-            (VersionedOutput::Maybe, 3, &get, Value("v".into(), 2), "nothing to say"),
+            (Maybe, 3, &get, Value("v".into(), 2), "nothing to say"),
+            (Maybe, 3, &get, Value("u".into(), 1), "still reads version 1 after client 0's put"),
+            (Maybe, 1, &get, Value("u".into(), 1), "nothing to say"),
+            (Maybe, 3, &put, Written, "succeeds with the same version after"),
         ] {
             let first =
                 VersionedOp { client: 0, input: put.clone(), call: 0, output: of_put, ret: 2 };
             let second = VersionedOp { client: 1, input: input.clone(), call, output, ret: 4 };
-            let line = find_conflict(&[], &second, &first).unwrap_or("nothing to say".to_owned());
+            let output = Value("u".into(), 1);
+            let history =
+                [VersionedOp { client: 2, input: get.clone(), call: -2, output, ret: -1 }];
+            let line = find_conflict(&history, &second, &first);
+            let line = line.unwrap_or("nothing to say".to_owned());
             assert!(line.contains(expected), "{line}");
         }
     }
