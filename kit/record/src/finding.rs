@@ -200,6 +200,8 @@ pub enum WriteRole {
     Missing,
     /// The result has its effect a second time.
     Repeated,
+    /// The result has its effect, although a put began after it had returned.
+    Late,
 }
 
 /// An invariant violation, and the step that caused it.

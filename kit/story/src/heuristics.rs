@@ -46,10 +46,17 @@ fn main_words(name: &str) -> Vec<&str> {
 /// Returns whether a change concerns what a check has compared, such as `role` or `term`.
 pub(crate) fn is_change_of(compared: &str, Change { path, old, new, .. }: &Change) -> bool {
     let words = main_words(path);
-    // A solution may write a role as `Leader`, as `is_leader: true`, or as `state: 2`.
-    let is_leader = |value: &&String| mentions_leader(if *value == "true" { path } else { value });
-    words == [compared]
-        || compared == "role" && (words == ["state"] || [old, new].iter().any(is_leader))
+    match compared {
+        // A solution may write a role as `Leader`, as `is_leader: true`, or as `state: 2`.
+        "role" => {
+            matches!(words[..], ["role" | "state" | "leader"] | ["is", "leader"])
+                || mentions_leader(old)
+                || mentions_leader(new)
+        }
+        // `last_term` and `snapshot.term` are the terms of entries, not of the server.
+        "term" => words == ["term"] && !["last", "log", "snap"].iter().any(|it| path.contains(it)),
+        _ => words == [compared],
+    }
 }
 
 pub(crate) fn is_config_number(name: &str) -> bool {

@@ -108,7 +108,7 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
 fn overwritten_at(ops: &Operations, named: &[(&Operation, WriteRole)]) -> usize {
     match named {
         // The result has this write, so nothing has lost it.
-        [(_, WriteRole::Repeated), ..] => 0,
+        [(_, WriteRole::Repeated | WriteRole::Late), ..] => 0,
         [(write, _), .., (put, WriteRole::First)] => {
             let written = ops.accepted_calls(write).first().copied();
             let again = ops.accepted_calls(put).into_iter().find(|&call| Some(call) > written);
@@ -189,7 +189,8 @@ impl KeyHistory<'_> {
         steps
     }
 
-    /// The deciding calls that a replaced leader has answered.
+    /// Returns the wrong read and the calls of the suspect writes, but only those that a deposed
+    /// leader has answered. For example, S0 answers a get after S1 has become the group's leader.
     fn deposed_leader_calls(&self) -> Vec<usize> {
         // A test may use a clerk without recording its operations.
         let unrecorded =

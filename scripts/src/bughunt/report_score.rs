@@ -173,7 +173,7 @@ impl Scorer<'_> {
         }
         if self.options.renew {
             stored.write(&cases.list)?;
-        } else if !self.root.join(stored_reports::FOLDER).exists() {
+        } else if !self.options.with_reports && !self.root.join(stored_reports::FOLDER).exists() {
             printing::error_line!("note: the catalogue stores no reports; --renew writes them");
         } else if stored.print_diff(&cases.list)? {
             self.changed.push(patch.name.clone());

@@ -92,7 +92,11 @@ fn stable_part(output: &str) -> String {
         if line.is_empty() || line.starts_with("seed 0x") || line.starts_with("test ") {
             break;
         }
-        let words = Vec::from_iter(line.split(' ').map(stable_word));
+        let mut words = Vec::from_iter(line.split(' ').map(stable_word));
+        // A step of a scenario begins with `test: line 3:`.
+        if let Some(at) = words.windows(3).position(|it| it[..2] == ["test:", "line"]) {
+            words[at + 2] = "N:".to_owned();
+        }
         text += &format!("  {}\n", words.join(" "));
     }
     text
@@ -103,12 +107,13 @@ fn stable_word(word: &str) -> String {
     if word.starts_with('/') && word.ends_with(".html") {
         return "FILE.html".to_owned();
     }
-    let Some((file, mut rest)) = word.split_once(".rs:") else { return word.to_owned() };
+    let suffix = if word.contains(".scenario:") { ".scenario:" } else { ".rs:" };
+    let Some((file, mut rest)) = word.split_once(suffix) else { return word.to_owned() };
     let file = if file.starts_with('/') { file.rsplit('/').next().unwrap_or(file) } else { file };
     let is_digit = |it: char| it.is_ascii_digit();
     rest = rest.trim_start_matches(is_digit);
     if let Some(column) = rest.strip_prefix(':').filter(|it| it.starts_with(is_digit)) {
         rest = column.trim_start_matches(is_digit);
     }
-    format!("{file}.rs:N{rest}")
+    format!("{file}{suffix}N{rest}")
 }

@@ -144,22 +144,25 @@ impl<'a> WrongRead<'a> {
             let has_it_without_put = |read: &&&KvOperation| {
                 result_of(read).is_some_and(|it| it.contains(&append.value)) && !put.begins(read)
             };
-            let mut reads = self.other_reads.iter().filter(|read| read.ret > append.op.call);
+            // A read that returns after the wrong one may have seen a later write of the same text.
+            let period = append.op.call + 1..=self.read.ret;
+            let mut reads = self.other_reads.iter().filter(|read| period.contains(&read.ret));
             let (reader, name, put_name) = (self.read.client, append.name(), put.name());
-            let line = if !self.is_unique(append) {
+            if !self.is_unique(append) {
                 continue;
-            } else if let Some(other) = reads.find(has_it_without_put) {
-                format!(
+            }
+            if let Some(other) = reads.find(has_it_without_put) {
+                let line = format!(
                     "{name} took effect twice: client {} reads it without {put_name}, and \
                      client {reader} reads it after that put",
                     other.client
-                )
+                );
+                found.push((append, WriteRole::Repeated, line));
             } else if append.op.ret < put.op.call {
-                format!("client {reader} reads {name}, which returned before {put_name} began")
-            } else {
-                continue;
-            };
-            found.push((append, WriteRole::Repeated, line));
+                let line =
+                    format!("client {reader} reads {name}, which returned before {put_name} began");
+                found.push((append, WriteRole::Late, line));
+            }
         }
         found
     }
@@ -230,7 +233,7 @@ mod tests {
 
     #[test]
     fn a_wrong_value_names_only_the_writes_that_are_certain() {
-        use WriteRole::{First, Missing, Repeated};
+        use WriteRole::{First, Late, Missing, Repeated};
         for (history, sentence, writes) in [
             (
                 &["append a 0 1", "append b 2 3", "get aba 4 5"][..],
@@ -245,7 +248,12 @@ mod tests {
             (
                 &["append a 0 1", "put p 2 3", "get pa 4 5"],
                 r#"append of "a", which returned before client 1's put of "p" began"#,
-                &[("a", Repeated), ("p", First)],
+                &[("a", Late), ("p", First)],
+            ),
+            (
+                &["put p 0 3", "append a 1 2", "append b 4 5", "get a 6 20", "get pa 7 8"],
+                r#"without client 2's earlier write of "b""#,
+                &[("b", Missing), ("p", First)],
             ),
             (
                 &["put p 0 1", "append a 2 3", "append b 4 5", "append c 6 7", "get p 8 9"],
