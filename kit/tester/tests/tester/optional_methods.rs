@@ -87,6 +87,7 @@ macro_rules! view_term {
 #[test]
 fn view_is_read_only_if_it_has_the_expected_type() {
     let of_skeleton = view_term! {
+        #[expect(clippy::module_inception, reason = "as with `pub mod raft;` in the crate raft")]
         pub(super) mod lab {}
         pub(super) struct View { pub(super) term: u64 }
         impl Peer { pub(super) fn view(&self) -> Option<View> { Some(View { term: 3 }) } }
