@@ -30,6 +30,9 @@ OTHER_PATHS = ["std::thread", "std::time", "std::hint::spin_loop", "std::hash::R
 AMBIGUOUS = {"IntoIter", "Iter", "Ordering", "Result", "Weak", "prelude"}
 # The server offers an item under only one of its names.
 ALIASES = {"FairMutexGuard", "RngCore", "RngExt"}
+# The server keeps only 100 fuzzy matches, and a name in lower case, such as `time`, may have more.
+# These must get an offer all the same.
+COMMON_FUNCTIONS = {"bounded", "channel", "random", "select", "sleep", "spawn", "thread", "unbounded"}
 
 # In these arms, the cursor `|` follows a `Vec`.
 ARMS = [
@@ -43,7 +46,7 @@ ARMS = [
 
 
 class Editor:
-    """A client of the Language Server Protocol. It never saves a file."""
+    """A client of the Language Server Protocol. It never changes a file on disk."""
 
     def __init__(self, root: Path) -> None:
         self.server = subprocess.Popen(
@@ -149,8 +152,9 @@ def wrong_imports(editor: Editor, file: Path) -> Iterator[str]:
             if item["filterText"].rstrip("!") == name:
                 offers += [it["full_import_path"] for it in item.get("data", {}).get("imports", [])]
         if not offers:
-            # The server keeps only 100 fuzzy matches, and a name in lower case may have more.
-            if name not in ALIASES and not name.islower():
+            if name in ALIASES or name.islower() and name not in COMMON_FUNCTIONS:
+                print(f"note: {paths[0]} gets no offer, so it is not checked")
+            else:
                 yield f"no import is offered for {paths[0]}"
         elif offers[0] not in paths and definition(offers[0]) not in map(definition, paths):
             yield f"the first import for {paths[0]} is {offers[0]}"
@@ -164,8 +168,8 @@ def missing_completions(editor: Editor, file: Path) -> Iterator[str]:
                 yield f"no completion in {macro}! {{ {arms} }}"
 
 
-def diagnostics(editor: Editor, file: Path) -> Iterator[str]:
-    for item in editor.ask("diagnostic", file, file.read_text())["items"]:
+def diagnostics(editor: Editor, file: Path, text: str) -> Iterator[str]:
+    for item in editor.ask("diagnostic", file, text)["items"]:
         # Errors are 1, and warnings are 2.
         if item["severity"] <= 2 or item["code"] == "unlinked-file":
             yield f"line {item['range']['start']['line'] + 1}: {item['message']}"
@@ -181,12 +185,19 @@ def main() -> None:
     for lab in labs:
         sources = sorted(lab.glob("src/**/*.rs"))
         for file in sources:
-            problems += [f"{file.relative_to(root)}: {it}" for it in diagnostics(editor, file)]
+            for problem in diagnostics(editor, file, file.read_text()):
+                problems.append(f"{file.relative_to(root)}: {problem}")
         module = next(it for it in sources if it.parent.name == "src" and it.name != "lib.rs")
+        if not any(diagnostics(editor, module, 'pub fn wrong() -> u8 { "" }')):
+            problems.append(f"{lab.name}: a type error gets no diagnostic")
         for problem in [*wrong_imports(editor, module), *missing_completions(editor, module)]:
             problems.append(f"{lab.name}: {problem}")
     if editor.has_run_check:
         problems.append("the editor runs `cargo check` before a file is saved")
+    # A save must start a check. Otherwise this script could not have noticed an earlier one.
+    editor.send(method="textDocument/didSave", params={"textDocument": {"uri": module.as_uri()}})
+    while not editor.has_run_check:
+        editor.receive()
     editor.request("shutdown")
     editor.send(method="exit")
     editor.server.wait()
