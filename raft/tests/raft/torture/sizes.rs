@@ -31,21 +31,27 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     // A search needs about two calls per term. The rest is for heartbeats during its pauses.
     const MOST_CALLS: u64 = 150 * TERMS as u64;
     const COMMAND: &str = "not for S2";
+    const MAX_SAVE_PAUSES: usize = 6;
     let stage = Stage::new(ctx, make, 3, Snapshots::Off);
     let h = &stage.h;
     h.cluster().crash(2);
     h.one(COMMAND.to_owned(), 2, true);
     // S2 gets no entries. So it cannot win an election, and votes for S0 and S1 in turn.
-    stage.faults.lose_requests(|request| {
-        request.bytes.windows(COMMAND.len()).any(|part| part == COMMAND.as_bytes())
-    });
+    stage.faults.lose_requests(|request| contains(request.bytes, COMMAND));
     for turn in 0..2 * TERMS {
         ctx.set_limit(ctx.elapsed() + 3 * CATCH_UP);
         h.cluster().crash(1 - turn % 2);
         h.revive(&[turn % 2, 2]);
         let leader = wait_for("a leader", CATCH_UP, || h.cluster().leader());
-        h.submit(leader, &format!("{COMMAND}: {turn}").into());
-        stage.run(ms(50));
+        let command = format!("{COMMAND}: {turn}");
+        h.submit(leader, &command.clone().into());
+        // A leader may save the entry only with its next heartbeat.
+        for _ in 0..MAX_SAVE_PAUSES {
+            stage.run(ms(50));
+            if contains(&h.cluster().raft_state_of(leader), &command) {
+                break;
+            }
+        }
     }
     stage.faults.lose_requests(|_| false);
     let last = h.one(random(), 2, true);
@@ -77,6 +83,10 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     }
     ctx.cover("one leader backtracks through many terms", h.state(1) == before);
     stage.heal();
+}
+
+fn contains(bytes: &[u8], text: &str) -> bool {
+    bytes.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
 /// A server misses empty and large commands. It gets them as entries, or in a snapshot of more
