@@ -30,9 +30,9 @@ OTHER_PATHS = ["std::thread", "std::time", "std::hint::spin_loop", "std::hash::R
 AMBIGUOUS = {"IntoIter", "Iter", "Ordering", "Result", "Weak", "prelude"}
 # The server offers an item under only one of its names.
 ALIASES = {"FairMutexGuard", "RngCore", "RngExt"}
-# The server keeps only 100 fuzzy matches, and a name in lower case, such as `time`, may have more.
-# These must get an offer all the same.
-COMMON_FUNCTIONS = {"bounded", "channel", "random", "select", "sleep", "spawn", "thread", "unbounded"}
+# The server keeps only 100 fuzzy matches, and a name in lower case may have more. For example,
+# `thread` also matches each `PTHREAD_` constant of libc. These functions must get an offer.
+COMMON_FUNCTIONS = {"bounded", "channel", "random", "select", "sleep", "spawn", "unbounded"}
 
 # In these arms, the cursor `|` follows a `Vec`.
 ARMS = [
@@ -146,6 +146,11 @@ def wrong_imports(editor: Editor, file: Path) -> Iterator[str]:
         found = editor.ask_at_cursor("definition", file, f"use {path[:-1]}|{path[-1]};")
         return found or sys.exit(f"error: rust-analyzer finds no definition of {path}")
 
+    # A student usually imports this module by completing one of its functions.
+    items = editor.completions(file, "thread::spawn|")
+    modules = [it["full_import_path"] for item in items for it in item["data"].get("imports", [])]
+    if modules[:1] not in (["std::thread"], ["labstd::thread"]):
+        yield f"the imports for thread::spawn are {modules}"
     for name, paths in usual_paths(editor, file).items():
         offers = []
         for item in editor.completions(file, f"{name}|"):
