@@ -70,7 +70,8 @@ fn mem_put_many_clients_2() {
         ensure!(
             after <= before + CLIENTS * PER_PUT,
             TooCostly { expected: before + CLIENTS * PER_PUT, found: after },
-            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client); \
+             the limit is {PER_PUT} bytes per client"
         );
         clients.into_iter().for_each(Client::delete);
     });
@@ -96,7 +97,8 @@ fn mem_get_many_clients_2() {
         ensure!(
             after < before + CLIENTS * PER_GET,
             TooCostly { expected: before + CLIENTS * PER_GET, found: after },
-            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client); \
+             expected fewer than {PER_GET} bytes per client"
         );
         clients.into_iter().for_each(Client::delete);
     });
@@ -124,7 +126,8 @@ pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
     ensure!(
         after < limit,
         TooCostly { expected: limit, found: after },
-        "the server uses too much memory: {before} -> {after} bytes"
+        "the server uses too much memory: {before} -> {after} bytes after {APPENDS} appends of \
+         {SHORT} bytes; expected fewer than {limit} bytes"
     );
     client.delete();
 }

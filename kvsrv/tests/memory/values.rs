@@ -43,7 +43,8 @@ pub(crate) fn mem_get(ctx: &Context, make: MakeServer) {
     ensure!(
         mib < 10,
         TooCostly { expected: 10, found: mib },
-        "the server uses too much memory: {mib} MiB"
+        "the server uses too much memory: {mib} MiB after a put has replaced the long \
+         value; expected less than 10 MiB"
     );
 }
 
@@ -62,7 +63,8 @@ pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
     ensure!(
         mib < 10,
         TooCostly { expected: 10, found: mib },
-        "the server uses too much memory: {mib} MiB"
+        "the server uses too much memory: {mib} MiB after a put has replaced the long \
+         value; expected less than 10 MiB"
     );
 }
 
@@ -79,7 +81,8 @@ fn mem_append_2() {
         ensure!(
             mib <= 30,
             TooCostly { expected: 30, found: mib },
-            "the server uses too much memory: {mib} MiB"
+            "the server uses too much memory: {mib} MiB after two appends of 10 MiB; the limit \
+             is 30 MiB"
         );
     });
 }

@@ -10,7 +10,8 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use porcupine::kv::{KvInput, KvModel};
 use porcupine::{Limits, Verdict, check_operations, log};
-use tester::faults::Crashes;
+use tester::clients::{self, check_client_outages};
+use tester::faults::{Crashes, Faults};
 use tester::kv::{self, Generic, Harness, Mix, PutHash};
 use tester::{ChildOutput, ChildTest, Cluster, Columns, Context, Net, caught, test};
 
@@ -247,7 +248,7 @@ caught!(
     |ctx, fault| WORKLOAD.run(&harness(ctx, fault)),
     Fault::LosesOldValue,
     1,
-    "lacks the client's previous element:"
+    "lacks the client's previous element \"x "
 );
 caught!(
     random_clients_detect_stale_reads,
@@ -268,7 +269,7 @@ caught!(
     },
     Fault::None,
     1,
-    "get(\"1\"): byte 0: expected \"14\", received nothing"
+    "get(\"1\"): byte 0: expected \"14\", but the value ends there"
 );
 caught!(
     slow_operations_are_reported,
@@ -277,6 +278,48 @@ caught!(
     1,
     "operations completed too slowly: 1000 "
 );
+
+/// A controller that loses every join.
+struct LosesJoins;
+
+impl clients::Store for LosesJoins {
+    fn create(&self, _: &str, _: &str) {}
+
+    fn fetch(&self, _: &str) -> Option<String> {
+        None
+    }
+
+    fn describe_miss(&self, key: &str) -> String {
+        format!("a query misses a join of gid {key}")
+    }
+}
+
+caught!(
+    outage_reports_a_miss_in_the_terms_of_the_service,
+    |ctx, ()| {
+        Faults::new(ctx);
+        check_client_outages(harness(ctx, Fault::None).cluster(), || LosesJoins, &[]);
+    },
+    (),
+    1,
+    "a query misses a join of gid 1 that had returned before",
+    "replies with success after its timeout"
+);
+
+#[test]
+fn hint_about_a_hang_is_not_printed_for_a_wrong_result() {
+    let body = |ctx: &Context| {
+        ctx.hint_if_stuck("no retries");
+        let fault = if std::env::var_os("HANGS").is_some() { Fault::Hangs } else { Fault::None };
+        let client = harness(ctx, fault).make_clerk([0]);
+        client.put("k", "a");
+        client.check("k", "b");
+    };
+    let run = |child: ChildTest| child.run(|| test("Test: hints", body));
+    let Some(wrong) = run(ChildTest::new()) else { return };
+    assert!(!wrong.passed() && !wrong.stderr.contains("no retries"), "{}", wrong.stderr);
+    run(ChildTest::new().env("HANGS", "1")).unwrap().assert_contains(&["hint: no retries"]);
+}
 
 fn put_custom_hash(clerk: &Clerk, key: &str, text: &str) -> String {
     clerk.update(key, |old| "#".repeat(old.len() + text.len()))

@@ -51,7 +51,7 @@ pub(crate) fn reference() -> MakeServer {
         let Member { gid, masters, make_end, .. } = member;
         let is_restart = incarnation > 1;
         let server = DiskKv::make(gid, masters, ends, me, make_end, disk, is_restart);
-        Box::new(KvNode(server.unwrap_or_else(|error| panic!("the server starts: {error}"))))
+        Box::new(KvNode(server.unwrap_or_else(|error| panic!("DiskKv::make failed: {error}"))))
     })
 }
 

@@ -263,6 +263,14 @@ impl Store for Members {
     fn fetch(&self, key: &str) -> Option<String> {
         self.0.query(None).groups.remove(&key.parse().expect("keys are numbers"))?.pop()
     }
+
+    fn describe_miss(&self, key: &str) -> String {
+        format!("a query misses a join of gid {key}")
+    }
+
+    fn describe_fetch(&self, key: &str) -> String {
+        format!("the server of gid {key} in the result of a query")
+    }
 }
 
 #[test]

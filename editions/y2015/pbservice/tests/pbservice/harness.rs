@@ -18,6 +18,7 @@
 //! `MakeEnd` is `Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>`.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::channel::{Receiver, bounded};
@@ -104,6 +105,8 @@ pub(crate) struct Harness {
     view_server: ClientEnd,
     late: LateRequests,
     pings: Vec<PingTimes>,
+    /// Numbers the background calls, so that a report can distinguish them.
+    call_count: AtomicUsize,
 }
 
 impl Harness {
@@ -129,7 +132,7 @@ impl Harness {
             let view_service = ends.pop().expect("the clerk has an end to the view server");
             PbClerk(pbservice::Clerk::new(view_service, clients.make_end()))
         });
-        Harness { clerks, servers, links, view_server, late, pings }
+        Harness { clerks, servers, links, view_server, late, pings, call_count: 0.into() }
     }
 
     /// Starts the view server and server 0, and waits until server 0 is the primary. The
@@ -191,7 +194,8 @@ impl Harness {
         call: impl FnOnce(&Client<PbClerk>) -> T + Send + 'static,
     ) -> Receiver<T> {
         let (result_tx, result) = bounded(1);
-        self.servers.context().spawn("background call", move || {
+        let number = self.call_count.fetch_add(1, Relaxed);
+        self.servers.context().spawn(format!("background client {number}"), move || {
             // The send fails if the test no longer waits for the result.
             let _ = result_tx.send(call(&client));
         });

@@ -59,8 +59,16 @@ fn one_partition_4B() {
         let written = in_background(ctx, &writer, put);
         let read = in_background(ctx, &reader, |reader| reader.get("1"));
         sleep(ELECTION_TIMEOUT);
-        ensure!(written.is_empty(), Violation { key: "1" }, "Put in minority completed");
-        ensure!(read.is_empty(), Violation { key: "1" }, "Get in minority completed");
+        ensure!(
+            written.is_empty(),
+            Violation { key: "1" },
+            "Put in minority completed: it must wait while its client reaches only 2 of 5 servers"
+        );
+        ensure!(
+            read.is_empty(),
+            Violation { key: "1" },
+            "Get in minority completed: it must wait while its client reaches only 2 of 5 servers"
+        );
         of_majority.check("1", "14", version);
         let version = of_majority.put_at_least_once("1", "16", version);
         of_majority.check("1", "16", version);
@@ -70,19 +78,20 @@ fn one_partition_4B() {
         writer.connect(h.all());
         reader.connect(h.all());
         sleep(ELECTION_TIMEOUT);
+        let limit = ELECTION_TIMEOUT + HEAL_TIMEOUT;
         let written = written.recv_timeout(HEAL_TIMEOUT);
         ensure!(
             read.recv_timeout(HEAL_TIMEOUT).is_ok(),
             NoProgress { key: "1", waiting: "the reply to a get" },
-            "Get did not complete"
+            "Get did not complete within {limit:?} after the partition ended"
         );
         client.check(
             "1",
             "15",
-            written.unwrap_or_else(|error| {
+            written.unwrap_or_else(|_| {
                 fail!(
                     NoProgress { key: "1", waiting: "the reply to a put" },
-                    "Put did not complete: {error:?}"
+                    "Put did not complete within {limit:?} after the partition ended"
                 )
             }),
         );

@@ -46,13 +46,13 @@ fn speed(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) {
             client.put("k", &version.to_string(), version),
             Ok(()),
             WrongResult { key: "k" },
-            "put {version}"
+            "put(\"k\", .., {version})"
         );
         let taken = start.elapsed();
         ensure!(
             taken < SINGLE_LIMIT,
             TooCostly { expected: SINGLE_LIMIT, found: taken, key: "k", waiting: "a put" },
-            "put {version} took {taken:?}, the limit is {SINGLE_LIMIT:?}"
+            "put(\"k\", .., {version}) took {taken:?}, but must take less than {SINGLE_LIMIT:?}"
         );
     }
     let taken = stopwatch.stop();

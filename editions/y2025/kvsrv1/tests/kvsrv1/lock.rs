@@ -156,11 +156,11 @@ struct Holders {
 fn use_alone(client: &Client<Clerk>, number: usize) -> Result<(), String> {
     let version = match client.get("l0") {
         Ok((holder, version)) if holder.is_empty() => version,
-        found => return Err(format!("get returns {found:?}")),
+        found => return Err(format!("get returns {found:?} instead of an empty value")),
     };
     let put = |value: &str, version| match client.put("l0", value, version) {
         Ok(()) | Err(KvError::Maybe) => Ok(()),
-        result => Err(format!("put returns {result:?}")),
+        result => Err(format!("put returns {result:?} instead of Ok or Maybe")),
     };
     put(&number.to_string(), version)?;
     sleep(HOLDING_TIME);

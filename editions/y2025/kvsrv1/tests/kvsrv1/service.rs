@@ -26,7 +26,8 @@ fn reliable_put_2() {
         ensure_eq!(
             client.put("k", "6.5840", 0),
             Err(KvError::WrongVersion),
-            WrongResult { key: "k" }
+            WrongResult { key: "k" },
+            "put(\"k\", .., 0) of a key with version 1"
         );
         ensure_eq!(client.put("y", "6.5840", 1), Err(KvError::NoKey), WrongResult { key: "y" });
         ensure_eq!(client.get("y"), Err(KvError::NoKey), WrongResult { key: "y" });

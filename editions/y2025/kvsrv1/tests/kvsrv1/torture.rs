@@ -53,7 +53,7 @@ fn races_X() {
                 results,
                 expected,
                 WrongResult { key: "k" },
-                "the puts with version {version}"
+                "the results of concurrent puts with version {version}"
             );
         }
     });
@@ -91,7 +91,7 @@ fn locks(ctx: &Context, make: MakeServer) {
                     holders[at].fetch_add(1, Relaxed),
                     0,
                     Violation,
-                    "two clients acquired the lock"
+                    "two clients acquired the lock; other holders when acquire() returned"
                 );
             }
             let is_slow = (number, round) == (0, slow_round);
@@ -135,7 +135,8 @@ fn one_way_X() {
         ensure!(
             matches!(result, Ok(()) | Err(KvError::Maybe)),
             WrongResult { found: result },
-            "the only put returned {result:?}"
+            "put(\"k\", .., 0) of a new key, with lost replies: expected Ok or Maybe, received \
+             {result:?}"
         );
     });
 }
@@ -189,7 +190,11 @@ fn slow_holder_X() {
         lock.acquire();
         let waiters = h.spawn_clients(1, |_, client| Lock::new(&Recorded(client), "a").acquire());
         tester::wait_out_outage(ctx);
-        ensure!(!waiters[0].is_finished(), Violation, "two clients acquired the lock");
+        ensure!(
+            !waiters[0].is_finished(),
+            Violation,
+            "two clients acquired the lock: acquire() returned before the holder called release()"
+        );
         lock.release();
         waiters.into_iter().for_each(Helper::join);
     });

@@ -69,7 +69,8 @@ fn mem_put_many_clients_reliable_2() {
         ensure!(
             after <= before + CLIENTS * PER_CLIENT,
             TooCostly { expected: before + CLIENTS * PER_CLIENT, found: after },
-            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client)"
+            "the server uses too much memory: {before} -> {after} bytes ({each:.2} per client); \
+             the limit is {PER_CLIENT} bytes per client"
         );
     });
 }

@@ -56,7 +56,7 @@ where
     ///
     /// If each client has had its job.
     pub fn start(&mut self, servers: impl IntoIterator<Item = usize>, job: fn(&Client<C, R>)) {
-        let client = self.idle.pop().expect("the workload has a client for each job");
+        let client = self.idle.pop().expect("the workload needs a client for each job");
         client.connect(servers);
         let worker = Arc::clone(&client);
         let name = format!("client {}", self.idle.len());

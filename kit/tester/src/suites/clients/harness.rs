@@ -6,6 +6,7 @@ use labrpc::{ClientEnd, Name, Network};
 
 use super::client::Client;
 use super::history::{Calls, History};
+use super::log_size::describe_excess;
 use super::partitioner::{ELECTION_TIMEOUT, Partitioner};
 use crate::ensure;
 use crate::faults::LateRequests;
@@ -171,18 +172,25 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
         ensure!(
             size <= limit,
             TooCostly { expected: limit, found: size },
-            "logs were not trimmed ({size} > {factor}*{max_raft_state})"
+            "logs were not trimmed ({size} > {factor}*{max_raft_state})\n{}",
+            describe_excess(size, factor, limit)
         );
     }
 
-    /// Fails the test if a server has saved a snapshot larger than `limit` bytes.
+    /// Fails the test if a server has saved a snapshot larger than `limit` bytes. The limit 0 is
+    /// for servers without a `max_raft_state`.
     #[track_caller]
     pub fn check_snapshot_size(&self, limit: usize) {
         let size = self.cluster.snapshot_size();
         ensure!(
             size <= limit,
             TooCostly { expected: limit, found: size },
-            "snapshot too large ({size} > {limit})"
+            "snapshot too large ({size} > {limit}): a server has saved a snapshot of {size} \
+             bytes, {}",
+            match limit {
+                0 => "although `max_raft_state` is `None`".to_owned(),
+                _ => format!("and the limit is {limit} bytes"),
+            }
         );
     }
 

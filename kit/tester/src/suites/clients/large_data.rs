@@ -56,6 +56,11 @@ pub trait Store: Send + Sync + 'static {
     fn describe_miss(&self, key: &str) -> String {
         format!("a read of {key:?} misses a write")
     }
+
+    /// Describes, in the service's own terms, the `fetch` of a key.
+    fn describe_fetch(&self, key: &str) -> String {
+        format!("get({key:?})")
+    }
 }
 
 /// A large stored data set: thousands of keys, over a megabyte, and unusual strings.

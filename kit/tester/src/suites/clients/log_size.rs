@@ -55,7 +55,7 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
     pub fn check_with_a_server_down(&self) {
         Amount::Servers.need(3);
         let group = self.group;
-        let faults = group.context().faults().expect("the test has called Faults::new");
+        let faults = group.context().faults().expect("the test must call Faults::new");
         write_new_key(&*self.clients[0]);
         let down = labrt::rng().below(group.n() as u64) as usize;
         group.crash(down);
@@ -126,8 +126,10 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
             ensure!(
                 Instant::now() < deadline,
                 TooCostly { servers: [id], expected: limit, found: size },
-                "the log of S{id} was not trimmed ({size} > {MAX_LOG_FACTOR}*{}) under steady load",
-                self.max_raft_state
+                "the log of S{id} was not trimmed ({size} > {MAX_LOG_FACTOR}*{}) within \
+                 {TRIM_TIMEOUT:?} under steady load\n{}",
+                self.max_raft_state,
+                describe_excess(size, MAX_LOG_FACTOR, limit)
             );
             previous = size;
             sleep(ms(10));
@@ -146,12 +148,22 @@ impl<'a, N: Node, S: Store> ShortLogs<'a, N, S> {
             ensure!(
                 Instant::now() < deadline,
                 TooCostly { expected: limit, found: size },
-                "logs were not trimmed ({size} > {MAX_LOG_FACTOR}*{}) {when}",
-                self.max_raft_state
+                "logs were not trimmed ({size} > {MAX_LOG_FACTOR}*{}) within {TRIM_TIMEOUT:?} \
+                 {when}\n{}",
+                self.max_raft_state,
+                describe_excess(size, MAX_LOG_FACTOR, limit)
             );
             sleep(ms(10));
         }
     }
+}
+
+/// Explains the numbers in the course's message about a long log.
+pub(super) fn describe_excess(size: usize, factor: usize, limit: usize) -> String {
+    format!(
+        "Raft's saved state has {size} bytes; the limit is {limit} bytes, {factor} times the \
+         test's `max_raft_state`"
+    )
 }
 
 fn write_new_key(client: &impl Store) {

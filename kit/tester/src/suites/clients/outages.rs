@@ -1,9 +1,12 @@
 //! Checks that neither clerks nor servers give up on calls during a long outage.
 
 use super::large_data::Store;
-use super::snapshot_restore::{check_value, fault_injector, parties};
+use super::snapshot_restore::{check_value_with_hint, fault_injector, parties};
 use crate::faults::{CALL_TIMEOUT, Fault, Kind, Parties};
 use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
+
+const HINT: &str = "calls must wait until the outage ends: look for a limit on retries, or for a \
+                    handler that replies with success after its timeout";
 
 /// Writes a value to a new key.
 pub(crate) type WriteFn<S> = fn(&S, &str, &str);
@@ -45,19 +48,18 @@ pub(crate) fn check_outage<N: Node, S: Store>(
     change: impl FnOnce(),
 ) {
     let context = group.context();
-    context.hint("in this test, calls must outlast a long outage: look for a limit on retries");
     // A clerk's constructor may call the servers, so it runs before the outage.
     let mut calls: Vec<Box<dyn FnOnce() + Send>> = Vec::new();
     for &key in keys {
         let reader = client();
         reader.create(key, "old");
-        calls.push(Box::new(move || check_value(&reader, key, "old")));
+        calls.push(Box::new(move || check_value_with_hint(&reader, key, "old", Some(HINT))));
         for (number, &write) in writes.iter().enumerate() {
             let writer = client();
             let key = format!("{key}{number}");
             calls.push(Box::new(move || {
                 write(&writer, &key, "new");
-                check_value(&writer, &key, "new");
+                check_value_with_hint(&writer, &key, "new", Some(HINT));
             }));
         }
     }

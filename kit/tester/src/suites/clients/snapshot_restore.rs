@@ -11,7 +11,7 @@ use labrt::time::{Duration, Instant};
 use super::large_data::Store;
 use super::log_size::TRIM_TIMEOUT;
 use crate::faults::{Faults, Kind, Parties};
-use crate::{Amount, Cluster, Context, Helper, Node, ensure, ms, wait_for};
+use crate::{Amount, Cluster, Context, Helper, Node, finding, ms, raise, wait_for};
 
 /// How long to wait for servers to execute a command.
 const SETTLE_TIME: Duration = ms(500);
@@ -41,12 +41,8 @@ impl Restore {
     pub const MAX_RAFT_STATE: Option<usize> = Some(1);
 
     /// Runs a workload with each kind of restore.
-    pub fn each(context: &Context, workload: impl FnMut(Restore)) {
+    pub fn each(_context: &Context, workload: impl FnMut(Restore)) {
         Amount::Servers.need(3);
-        context.hint(
-            "in this test, servers know each change only from a snapshot: after a restart, or \
-             after InstallSnapshot",
-        );
         [Restore::Restart, Restore::Install].into_iter().for_each(workload);
     }
 
@@ -177,17 +173,33 @@ pub fn parties<N: Node>(group: &Cluster<N>) -> Parties {
 }
 
 pub(crate) fn fault_injector<N: Node>(group: &Cluster<N>) -> Faults {
-    group.context().faults().expect("the test has called Faults::new")
+    group.context().faults().expect("the test must call Faults::new")
 }
 
 #[track_caller]
 pub(crate) fn check_value(client: &impl Store, key: &str, expected: &str) {
+    check_value_with_hint(client, key, expected, None);
+}
+
+/// Like [`check_value`], with a possible cause of a wrong value.
+#[track_caller]
+pub(crate) fn check_value_with_hint(
+    client: &impl Store,
+    key: &str,
+    expected: &str,
+    hint: Option<&str>,
+) {
     let found = client.fetch(key);
-    let text = found.as_ref().map_or("no value".to_owned(), |value| format!("{value:?}"));
-    let found = found.unwrap_or_default();
-    ensure!(
-        found == expected,
-        WrongResult { key, expected, found },
-        "get({key:?}): expected {expected:?}, received {text}"
-    );
+    let value = found.as_deref().unwrap_or_default();
+    if value == expected {
+        return;
+    }
+    let mut finding = finding!(WrongResult { key, expected, found: value });
+    finding.hints.extend(hint.map(str::to_owned));
+    let message = if found.is_some() {
+        format!("{}: expected {expected:?}, received {value:?}", client.describe_fetch(key))
+    } else {
+        format!("{} that had returned before", client.describe_miss(key))
+    };
+    raise(finding, message)
 }

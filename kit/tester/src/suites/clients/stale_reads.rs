@@ -56,7 +56,7 @@ struct Partition {
 #[track_caller]
 pub fn check_reads_at_old_leaders<N: Node, S: Store>(group: &Cluster<N>, client: impl Fn() -> S) {
     Amount::Servers.need(3);
-    let faults = group.context().faults().expect("the test has called Faults::new");
+    let faults = group.context().faults().expect("the test must call Faults::new");
     let clients = |n| (0..Amount::Clients.up_to(n)).map(|_| Arc::new(client())).collect();
     let mut test = StaleReadTest {
         group,
@@ -163,14 +163,14 @@ fn block_clients(servers: Parties) -> Fault {
 fn check_read(reader: &impl Store, key: &str, leader: usize, scenario: Scenario) {
     let found = reader.fetch(key);
     let reason = match scenario {
-        Scenario::LateReplies => "replies from before the election still arrived there",
-        Scenario::SharedFollower => "one follower had reached both sides until the election",
+        Scenario::LateReplies => "still got delayed replies that its followers had sent earlier",
+        Scenario::SharedFollower => "had first lost contact with all followers but one",
     };
     ensure!(
         found.as_deref() == Some(WRITTEN_VALUE),
         WrongResult { key, expected: WRITTEN_VALUE, found },
-        "{} that had returned before. At first the reader reached only the replaced leader \
-         S{leader}, and {reason}",
+        "{} that had returned before\nWhen the read began, its client could reach only the deposed \
+         leader S{leader}.\nS{leader} {reason}.",
         reader.describe_miss(key)
     );
 }

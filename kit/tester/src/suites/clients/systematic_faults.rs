@@ -116,7 +116,7 @@ where
 
     #[track_caller]
     fn servers_leader_first(&self) -> [usize; 3] {
-        assert_eq!(self.cluster().n(), 3, "the workload has three servers");
+        assert_eq!(self.cluster().n(), 3, "the workload needs three servers");
         let leader = wait_for("a leader", CALL_TIMEOUT, || self.cluster().leader());
         [0, 1, 2].map(|k| (leader + k) % 3)
     }

@@ -36,11 +36,24 @@ pub(crate) fn diff_excerpt<'a>(value: &'a str, other: &str) -> &'a str {
 pub(crate) fn first_difference(expected: &str, received: &str) -> String {
     let at = common_prefix_len(expected, received);
     let next = |value: &str| match printing::prefix(&value[at..], MAX_SHOWN_CHARS) {
-        "" => "nothing".to_owned(),
+        "" => "the end of the value".to_owned(),
         more if at + more.len() < value.len() => format!("{more:?}.."),
         end => format!("{end:?}"),
     };
+    if at == received.len() {
+        return format!("byte {at}: expected {}, but the value ends there", next(expected));
+    }
     format!("byte {at}: expected {}, received {}", next(expected), next(received))
+}
+
+/// Shows two values on indented lines with these labels. If their ends would look the same, shows
+/// only their lengths.
+pub(crate) fn both_values(labels: [&str; 2], expected: &str, received: &str) -> String {
+    let ends = expected.chars().rev().zip(received.chars().rev());
+    if ends.take_while(|(a, b)| a == b).count() >= MAX_SHOWN_CHARS {
+        return format!("  expected {} bytes in all, received {}", expected.len(), received.len());
+    }
+    format!("  {} {}\n  {} {}", labels[0], Elided(expected), labels[1], Elided(received))
 }
 
 #[cfg(test)]
@@ -59,7 +72,13 @@ mod tests {
     fn truncated_difference_ends_with_dots() {
         let shown = "a".repeat(24);
         let text = first_difference(&"a".repeat(25), "");
-        assert_eq!(text, format!("byte 0: expected {shown:?}.., received nothing"));
+        assert_eq!(text, format!("byte 0: expected {shown:?}.., but the value ends there"));
+    }
+
+    #[test]
+    fn values_with_the_same_end_show_their_lengths() {
+        let text = both_values(["wanted", "got"], &"a".repeat(90), &"a".repeat(100));
+        assert_eq!(text, "  expected 90 bytes in all, received 100");
     }
 
     #[test]
@@ -72,9 +91,10 @@ mod tests {
 
     #[test]
     fn first_difference_is_a_whole_character() {
-        let expected = r#"byte 2: expected "b", received nothing"#;
+        let expected = r#"byte 2: expected "b", but the value ends there"#;
         assert_eq!(first_difference("xxb", "xx"), expected);
-        assert_eq!(first_difference("xx", "xxb"), r#"byte 2: expected nothing, received "b""#);
+        let expected = r#"byte 2: expected the end of the value, received "b""#;
+        assert_eq!(first_difference("xx", "xxb"), expected);
         assert_eq!(first_difference("äöx", "äüx"), r#"byte 2: expected "öx", received "üx""#);
     }
 }

@@ -31,7 +31,7 @@ impl<C: Clerk> PutHash<C> {
         ensure!(
             !value.contains("text"),
             WrongResult { key: PROBE_KEY, found: value },
-            "put_hash has written no hash, but {value:?}"
+            "put_hash({PROBE_KEY:?}, \"text\") must write a hash, but the value is now {value:?}"
         );
         let is_fnv1a = value == hash("old", "text");
         if !is_fnv1a {

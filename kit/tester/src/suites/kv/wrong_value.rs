@@ -20,7 +20,7 @@ struct Write<'a> {
     is_put: bool,
 }
 
-/// A write, and the sentence that says what is wrong with it.
+/// A write, and the sentence that says what is wrong with it, if anything is.
 type Suspect<'a> = (&'a Write<'a>, WriteRole, String);
 
 /// A read that cannot be linearized, and the operations on its key that began before it returned.
@@ -36,7 +36,9 @@ pub(super) fn explain(history: &[KvOperation], read: &KvOperation, page: &mut Ch
     let Some(wrong) = WrongRead::new(history, read) else { return false };
     let suspects = wrong.suspects();
     for (write, role, line) in suspects.iter().rev() {
-        page.prepend_reason(line);
+        if !line.is_empty() {
+            page.prepend_reason(line);
+        }
         if wrong.is_unique(write) {
             page.writes.insert(0, SuspectWrite::new(write.op.call, &write.value, *role));
             if *role == WriteRole::Repeated {
@@ -103,9 +105,10 @@ impl<'a> WrongRead<'a> {
         suspects.truncate(MAX_WRITES - usize::from(first.is_some()));
         suspects.retain(|(write, ..)| self.is_unique(write));
         if let Some(put) = first {
-            let is_earlier = suspects[0].1 == WriteRole::Missing;
-            let order = if is_earlier { ", which is older than the missing write" } else { "" };
-            let line = format!("the value begins with {}{order}", put.name());
+            let mut line = String::new();
+            if suspects[0].1 == WriteRole::Missing {
+                line = format!("no newer put explains this: the value begins with {}", put.name());
+            }
             suspects.push((put, WriteRole::First, line));
         }
         suspects
@@ -257,7 +260,7 @@ mod tests {
             ),
             (
                 &["put p 0 1", "append a 2 3", "append b 4 5", "append c 6 7", "get p 8 9"],
-                r#"the value begins with client 0's put of "p", which is older"#,
+                r#"no newer put explains this: the value begins with client 0's put of "p""#,
                 &[("a", Missing), ("b", Missing), ("p", First)],
             ),
             (

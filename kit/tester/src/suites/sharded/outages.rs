@@ -37,7 +37,10 @@ pub fn check_handover_outage<N: Node, S: Store>(
         // Each retry of a clerk adds a query to that log.
         Kind::SlowReplies.of(!(giver | receiver | split)).up_to(ms(500)),
     ];
-    check_outage(&groups[0], client, &[S::create, append], &KEYS, &outages, || move_shard(0, 1));
+    check_outage(&groups[0], client, &[S::create, append], &KEYS, &outages, || {
+        move_shard(0, 1);
+        groups[0].context().hint_if_stuck("a group may have stopped retrying during the outage");
+    });
 }
 
 /// One server of group 0 is cut off while a shard goes to group 1 and returns. Then it gets the
@@ -60,10 +63,6 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     sleep(SETTLE_TIME);
 
     let stale = Parties::from(groups[0].server_id(groups[0].leader().unwrap_or(0)));
-    context.hint(format!(
-        "in this test, {stale} is cut off while a shard leaves its group and returns; then it \
-         gets the retry of an append that was sent to the other group"
-    ));
     let isolated = Kind::Partition.of(stale);
     faults.set([isolated]);
     move_shard(0, 1);
@@ -84,5 +83,9 @@ pub fn check_retry_at_stale_server<N: Node, S: Store>(
     }
     faults.calm();
     writer.join();
+    context.explain(format!(
+        "{stale} was cut off while the shard left its group and returned. Then {stale} could get \
+         the retry of an append that was sent to the other group"
+    ));
     check_value(&client(), key, "ab");
 }

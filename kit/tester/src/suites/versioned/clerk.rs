@@ -147,9 +147,11 @@ impl<C: Clerk> Client<C> {
             match self.put(key, value, version) {
                 Ok(()) => return version + 1,
                 Err(KvError::WrongVersion | KvError::Maybe) => version += 1,
-                Err(found @ KvError::NoKey) => {
-                    fail!(WrongResult { key, found }, "put({key:?}, .., {version}): {found}")
-                }
+                Err(found @ KvError::NoKey) => fail!(
+                    WrongResult { key, found },
+                    "put({key:?}, .., {version}): expected Ok, WrongVersion or Maybe, received \
+                     NoKey"
+                ),
             }
         }
     }
@@ -194,7 +196,7 @@ impl<C: Clerk> Store for Client<C> {
         ensure!(
             matches!(result, Ok(()) | Err(KvError::Maybe)),
             WrongResult { key, found: result },
-            "put({key:?}, .., 0): {result:?}"
+            "put({key:?}, .., 0) of a new key: expected Ok or Maybe, received {result:?}"
         );
     }
 

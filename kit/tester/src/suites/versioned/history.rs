@@ -71,7 +71,7 @@ type VersionedOp = Operation<VersionedInput, VersionedOutput>;
 
 /// Describes how an operation's result contradicts that of a put on its key, if it does.
 fn find_conflict(history: &[VersionedOp], one: &VersionedOp, put: &VersionedOp) -> Option<String> {
-    let VersionedInput::Put { value, version, .. } = &put.input else { return None };
+    let VersionedInput::Put { key, value, version } = &put.input else { return None };
     let is_earlier = put.ret < one.call;
     let stale;
     let (what, result) = match (&one.input, &one.output, &put.output) {
@@ -100,7 +100,8 @@ fn find_conflict(history: &[VersionedOp], one: &VersionedOp, put: &VersionedOp) 
         }
         _ => return None,
     };
-    let put = format!("client {}'s put({}, {version})", put.client, Elided(&value.to_string()));
+    let value = value.to_string();
+    let put = format!("client {}'s put({key:?}, {}, {version})", put.client, Elided(&value));
     Some(format!("client {} {what} {put}, for which the clerk returned {result}", one.client))
 }
 

@@ -13,8 +13,8 @@ use crate::{Cluster, Node, ensure_eq, ms};
 /// [`Faults`](crate::faults::Faults).
 #[track_caller]
 pub fn check_certain_results<N: Node, C: Clerk>(server: &Cluster<N>, client: &Client<C>) {
-    assert_eq!(server.n(), 1, "the workload has one server");
-    let faults = server.context().faults().expect("the test has called Faults::new");
+    assert_eq!(server.n(), 1, "the workload needs one server");
+    let faults = server.context().faults().expect("the test must call Faults::new");
     let lose = |kind: Kind| {
         faults.inject(kind.of(parties(server)).against(Parties::CLIENTS).up_to(ms(50)), ms(300));
     };

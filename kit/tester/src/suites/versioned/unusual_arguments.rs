@@ -15,7 +15,7 @@ pub fn check_unusual_arguments<C: Clerk>(client: &Client<C>) {
                 result,
                 Err(KvError::NoKey),
                 WrongResult { key },
-                "put({key:?}, .., {version})"
+                "put({key:?}, .., {version}) of a key that does not exist"
             );
         }
         ensure_eq!(client.put(key, "", 0), Ok(()), WrongResult { key }, "put({key:?}, .., 0)");
@@ -26,7 +26,8 @@ pub fn check_unusual_arguments<C: Clerk>(client: &Client<C>) {
             ensure!(
                 is_refused,
                 WrongResult { key, found: result },
-                "put({key:?}, .., {version}) returns {result:?} at version 1"
+                "put({key:?}, .., {version}) of a key with version 1: expected WrongVersion or \
+                 Maybe, received {result:?}"
             );
         }
         client.check(key, "", 1);

@@ -44,7 +44,9 @@ impl Puts {
         ensure!(
             (ok..=max).contains(&version),
             WrongResult { key, expected: ok..=max, found: version },
-            "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may have"
+            "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may \
+             have; expected {}",
+            if max == ok { ok.to_string() } else { format!("{ok} to {max}") }
         );
     }
 }
@@ -92,12 +94,14 @@ fn put_once<C: Clerk>(client: &Client<C>, number: usize, key: &str, version: &mu
         if result == Err(KvError::NoKey) {
             fail!(
                 WrongResult { key, client: number, found: result },
-                "put({key:?}, .., {version}): {}",
-                KvError::NoKey
+                "put({key:?}, .., {version}): expected Ok, WrongVersion or Maybe, received NoKey"
             );
         }
         let (found, now) = client.get(key).unwrap_or_else(|error| {
-            fail!(WrongResult { key, client: number, found: error }, "get({key:?}): {error:?}")
+            fail!(
+                WrongResult { key, client: number, found: error },
+                "get({key:?}) after a put: expected a value, received {error:?}"
+            )
         });
         ensure!(
             result != Ok(()) || now != *version + 1 || found == value,
