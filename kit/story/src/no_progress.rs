@@ -226,7 +226,12 @@ impl Progress {
             period.situation.push(format!("{down}: the last known state is shown"));
         }
         self.states.retain(|id| !self.faults.is_down(id));
-        if has_clients && self.finding.kind == FailureKind::TooCostly && !self.is_about_speed() {
+        // With a limit of 0, as for a snapshot that is not allowed, a shorter field would not help.
+        if has_clients
+            && self.finding.kind == FailureKind::TooCostly
+            && !self.is_about_speed()
+            && self.finding.expected.as_deref() != Some("0")
+        {
             period.situation.extend(self.states.describe_longest_field());
         }
         period.situation.extend(self.states.describe_stale(self.end));
@@ -258,7 +263,7 @@ fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
     names.join(" ")
 }
 
-/// Run-length encodes a long list of numbers, as in `[101×5, 100×5]`.
+/// Run-length encodes a long list of numbers, as in `[101 (9 times), 100]`.
 fn run_length_encode(value: &str) -> String {
     let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     let items = Vec::from_iter(inner.unwrap_or_default().split(", "));
@@ -267,10 +272,10 @@ fn run_length_encode(value: &str) -> String {
     }
     let mut runs = Vec::new();
     for run in items.chunk_by(|one, next| one == next) {
-        runs.push(if run.len() < 4 {
+        runs.push(if run.len() < 5 {
             run.join(", ")
         } else {
-            format!("{}×{}", run[0], run.len())
+            format!("{} ({} times)", run[0], run.len())
         });
     }
     format!("[{}]", runs.join(", "))

@@ -184,6 +184,18 @@ impl Run {
         causes.rev().find(|&cause| self[cause].kind == Kind::Operation)
     }
 
+    /// Returns whether a request arrives late, after a newer and different one of its caller.
+    pub(crate) fn is_overtaken(&self, index: usize) -> bool {
+        let own = &self[index];
+        let Some(call) = own.call.as_ref().filter(|call| own.t > call.since + LATE_NANOS) else {
+            return false;
+        };
+        let is_newer = |it: &Step| {
+            it.call.as_ref().is_some_and(|it| it.caller == call.caller && it.since > call.since)
+        };
+        self.steps.all[..index].iter().any(|step| is_newer(step) && step.text != own.text)
+    }
+
     pub(crate) fn representative(&self, index: usize) -> usize {
         let index = if self[index].is_superseded { self[index].causes[0] } else { index };
         self.stats[index].repeat_of.unwrap_or(index)

@@ -108,8 +108,8 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
     }
     let expected = [
         "at 5.00 s, S2 is connected again, after a cut at 0.00 s",
-        "calls in the 5.00 s since 5.00 s:",
-        "  50× S0 → S2 Append at a.rs:7, one per 100 ms (similar to S3)",
+        "calls in the 5.00 s since 5.00 s (`a … b` means first a, later b):",
+        "  50× S0 → S2 Append at a.rs:7, one per 100 ms (similar calls to S3)",
         "      term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
         "  50× S0 → S1 Append at a.rs:7, one per 100 ms",
         "      term=4, prev=500 ⇒ 50× ok=true",
@@ -154,7 +154,7 @@ fn the_last_call_may_be_one_to_a_crashed_server() {
         What::Request { call: 1, message: Some(1), method: "R.Transfer", arguments: "2" },
     );
     let text = run.report();
-    assert!(text.contains("last Transfer at 9.00 s (S0 → S3, no reply)"), "{text}");
+    assert!(text.contains("last Transfer at 9.00 s (S0 → S3, still waiting)"), "{text}");
 }
 
 #[test]
@@ -183,9 +183,9 @@ fn equal_fields_are_shown_and_stale_states_are_marked() {
     run.now = 10_000 * MS;
     run.state(0, 40, "S { commit: 9, applied: 0 }");
     let expected = [
-        "S2 could not be read at the end: the state is as old as 3.00 s",
-        "no calls between connected parties",
-        "state at 10.00 s  S0  S2  written at",
+        "S2 could not be read at the end: the state shown was read at 3.00 s",
+        "no calls, apart from any that a fault blocks",
+        "state at 10.00 s  S0  S2  changed at (on any server)",
         "  commit          9   0   a.rs:40",
         "  S0 S2: applied=0",
     ];
@@ -207,7 +207,7 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "S2: a thread has waited 6.00 s in recv at a.rs:30",
         "S3: a thread that was started at a.rs:1 has ended",
         "at 0.00 s, S0 restarts",
-        "no calls between connected parties",
+        "no calls, apart from any that a fault blocks",
         "state at 10.00 s:",
         "  S2: commit=2, applied=1",
     ];
@@ -298,8 +298,8 @@ fn a_call_without_effect_lists_its_rpcs_in_order() {
     run.add(0, None, 0, What::Failure);
     let expected = [
         "change(2) returned at 4.00 s, after these calls:",
-        "  - 2.00 s Get 7 ⇒ S2: 1 (a.rs:9)",
-        "  - 3.00 s 2× Put 7 ⇒ S2: no reply, then 2 (a.rs:9)",
+        "  - at 2.00 s: Get 7 ⇒ 1 from S2 (a.rs:9)",
+        "  - from 3.00 s on: 2× Put 7 ⇒ no reply from S2, then 2 (a.rs:9)",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -308,16 +308,16 @@ fn a_call_without_effect_lists_its_rpcs_in_order() {
 fn calls_that_are_left_out_are_counted() {
     let (follower, leader) = (r#""NotLeader""#, r#""Later""#);
     for (replies, expected) in [
-        (&[follower, follower, leader][..], r#"Push shard=8 ⇒ S1: "Later"; 2 more not shown"#),
-        (&[leader, follower, leader], r#"2× Push shard=8 ⇒ S1: "Later"; 1 more not shown"#),
-        (&[follower, follower], r#"2× Push shard=8 ⇒ S1: "NotLeader""#),
+        (&[follower, follower, leader][..], r#"Push shard=8 ⇒ "Later" from S1; 2 more calls"#),
+        (&[leader, follower, leader], r#"2× Push shard=8 ⇒ "Later" from S1; 1 more call"#),
+        (&[follower, follower], r#"2× Push shard=8 ⇒ "NotLeader" from S1"#),
     ] {
         let mut run = FakeRun::with_groups(&["a-0", "b-0"], 8);
         for reply in replies {
             run.call([0, 1], "Kv.Push", r#"{"shard":8}"#, Some(reply));
         }
         let text = run.report();
-        assert!(text.contains(&format!("S0 at 0.00 s {expected} (a.rs:7)")), "{text}");
+        assert!(text.contains(&format!("S0 from 0.00 s on: {expected} (a.rs:7)")), "{text}");
     }
 }
 
@@ -330,7 +330,10 @@ fn lost_calls_do_not_count_for_the_reply_that_ends_them() {
         run.call([0, server], "Kv.Push", r#"{"shard":8}"#, reply);
     }
     let text = run.report();
-    assert!(text.contains("S0 at 0.00 s Push shard=8 ⇒ S3: true; 7 more not shown"), "{text}");
+    assert!(
+        text.contains("S0 from 0.00 s on: Push shard=8 ⇒ true from S3; 7 more calls"),
+        "{text}"
+    );
 }
 
 #[test]
@@ -347,6 +350,19 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
         run.add_on(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
         assert_eq!(run.lines()[0].ends_with("waited 10.00 s in wait at a.rs:30"), is_named);
     }
+}
+
+#[test]
+fn a_thread_is_not_named_only_because_its_call_is_slow() {
+    let mut run = FakeRun::new();
+    run.add_on(2, 1, What::Spawn { child: 20 });
+    run.add(20, Some(2), 7, What::Call { message: 3, method: "R.Append", arguments: "1" });
+    run.now = 10_000 * MS;
+    run.call([0, 1], "R.Append", "1", None);
+    run.state(2, 1, "commit=2 applied=1");
+    run.add(20, Some(2), 7, What::Alive { operation: "call", since: Some(0), holder: None });
+    let text = run.report();
+    assert!(!text.contains("has waited"), "{text}");
 }
 
 #[test]
@@ -377,10 +393,10 @@ fn a_hung_thread_is_shown_with_nearby_state_writes() {
     }
     run.add(0, Some(0), 26, What::Alive { operation: "recv", since: Some(3 * MS), holder: None });
     let expected = [
-        "S0 since that thread's first write, at 0.00 s:",
-        "  - +0.0 ms: it writes at a.rs:20",
-        "  - +1.0 ms: another thread writes at a.rs:40: applied 0 → 1",
-        "  - +2.0 ms: it writes at a.rs:25",
+        "changes on S0 since 0.00 s:",
+        "  - +0.0 ms: the waiting thread changes state at a.rs:20",
+        "  - +1.0 ms: another thread changes state at a.rs:40: applied 0 → 1",
+        "  - +2.0 ms: the waiting thread changes state at a.rs:25",
     ];
     assert_eq!(run.lines()[2..6], expected);
 }
@@ -410,7 +426,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
         "pending since 2.00 s: test: get(k) in shard 8",
         "last changes: S0 config.num 2 → 3 at 1.00 s; S1 config.num 3 → 2 at 2.00 s",
         "calls and changes that seem to concern shard 8:",
-        "  - S0 at 2.00 s Push shards=[8, 9] ⇒ S1: false (a.rs:7)",
+        "  - S0 at 2.00 s: Push shards=[8, 9] ⇒ false from S1 (a.rs:7)",
     ];
     assert_eq!(lines[..4], expected);
     for line in [
@@ -444,7 +460,7 @@ fn a_pending_shard_transfer_is_listed() {
     run.add_on(0, 7, What::Call { message: 1, method: "Kv.Pull", arguments: r#"{"shard":5}"# });
     run.add_on(0, 7, What::Alive { operation: "call", since: Some(0), holder: None });
     run.add(0, None, 9, What::Alive { operation: "sleep", since: Some(0), holder: None });
-    assert!(run.report().contains("- 0.00 s Pull shard=5 ⇒ no reply yet (a.rs:7)"));
+    assert!(run.report().contains("- at 0.00 s: Pull shard=5 ⇒ still waiting (a.rs:7)"));
 }
 
 #[test]
@@ -564,14 +580,14 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
         "calls and changes that seem to concern shard 1:",
-        "  - S3 at 0.00 s Push shard=1 ⇒ S2: true (a.rs:7)",
-        "  - S0 at 2.00 s 8× Push shard=1 ⇒ S2: false; 1 more not shown",
+        "  - S3 at 0.00 s: Push shard=1 ⇒ true from S2 (a.rs:7)",
+        "  - S0 from 2.00 s on: 8× Push shard=1 ⇒ false from S2; 1 more call",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",
         "  16× test → S0 Get at a.rs:9, one per 500 ms",
         "      1 ⇒ 16× false",
-        "  8× S0 → S2 Push at a.rs:7 (similar: S1 → S2)",
+        "  8× S0 → S2 Push at a.rs:7 (similar calls: S1 → S2)",
         "      shard=1 ⇒ 8× false",
         "state at 10.00 s:",
         "  S0: config=2, shards[1]=going",
@@ -640,12 +656,15 @@ fn a_slow_test_shows_the_time_weighted_median_operation() {
 
 #[test]
 fn a_state_that_is_too_large_comes_with_its_contents() {
-    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::TooCostly));
-    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
-    run.state(0, 1, "S { applied: 9, replies: [] }");
-    run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
-    let text = run.report();
-    assert!(text.contains(r#"the longest field is on S1: replies=["an old reply", "#), "{text}");
+    for (limit, is_shown) in [(500, true), (0, false)] {
+        let mut run = FakeRun::with_finding(&Finding::new(FailureKind::TooCostly).expected(limit));
+        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.state(0, 1, "S { applied: 9, replies: [] }");
+        run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
+        let text = run.report();
+        let line = r#"the longest field is on S1: replies=["an old reply", "#;
+        assert_eq!(text.contains(line), is_shown, "{text}");
+    }
 }
 
 #[test]
@@ -665,7 +684,7 @@ fn only_active_faults_are_listed() {
         run.lines()[..2],
         [
             "at 0.00 s, S0 is connected again, after a cut at 0.00 s;",
-            "  faults now: partition S1 | S2 S3, loss (S0 against S1)"
+            "  faults now: partition S1 | S2 S3, loss (between S0 and S1)"
         ]
     );
 }

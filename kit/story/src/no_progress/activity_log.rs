@@ -111,7 +111,8 @@ impl OperationProfiler {
             step.what
             && let Some((at, site, wait_nanos)) = self.expired_waits.remove(&thread)
             && at + MILLISECOND > t
-            && let text = format!("a server acts after a timed wait at {site}")
+            && let text =
+                format!("a server acted on a timer, which can add delay: it waited at {site}")
             && let Some(entry) = log.add(t, 0, &text, "")
         {
             entry.wait_nanos += wait_nanos;
@@ -145,7 +146,8 @@ impl OperationProfiler {
                 let method = call.key.name();
                 if let Some(to) = call.key.to.filter(|_| is_own) {
                     let reply = reply.map_or("no reply".to_owned(), message_stats::reply_kind);
-                    log.add(t, 0, format!("{method} to S{to} ⇒ {reply}").trim_end(), "");
+                    let result = if reply.is_empty() { "returns" } else { "⇒" };
+                    log.add(t, 0, format!("{method} to S{to} {result} {reply}").trim_end(), "");
                 } else if let Some(from) = step.server {
                     log.add(t, 0, &format!("a call of {method} returns to S{from}"), "");
                 }
@@ -215,8 +217,9 @@ impl WriteLogs {
         }
         for (&thread, (_, own, log)) in self.logs.iter_mut().filter(|it| it.1.0 == server) {
             let is_own = thread == step.thread;
-            let (from, who) = if is_own { (0, "it") } else { (*own, "another thread") };
-            let entry = log.add(step.t, from, &format!("{who} writes at {site}"), changes);
+            let (from, who) =
+                if is_own { (0, "the waiting thread") } else { (*own, "another thread") };
+            let entry = log.add(step.t, from, &format!("{who} changes state at {site}"), changes);
             let Some(new) = entry.filter(|entry| entry.count == 1) else { continue };
             new.site = site.to_string();
             if is_own {
@@ -244,8 +247,7 @@ impl WriteLogs {
         if after.len() > CONTEXT_LINES + 1 {
             after.splice(1..=after.len() - CONTEXT_LINES, ["..".to_owned()]);
         }
-        let heading =
-            format!("S{server} since that thread's first write, at {}:", fmt_secs(log.since));
+        let heading = format!("changes on S{server} since {}:", fmt_secs(log.since));
         (log.since + LONG_WAIT_NANOS <= end).then(|| [vec![heading], before, after].concat())
     }
 }

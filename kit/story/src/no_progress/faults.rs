@@ -91,7 +91,7 @@ impl Faults {
             Fault::Unreliable { peer: None, on } => ("message loss".to_owned(), on),
             Fault::Unreliable { peer: Some(peer), on } => (format!("message loss at S{peer}"), on),
             Fault::Reordering { on } => ("reordering".to_owned(), on),
-            Fault::Deaf { peer, on } => (format!("deafness of S{peer}"), on),
+            Fault::Deaf { peer, on } => (format!("S{peer} receives no requests"), on),
             _ => return None,
         };
         let equal =
@@ -99,14 +99,14 @@ impl Faults {
         let known = equal.min_by_key(|&index| self.other_faults[index].1);
         if !on {
             self.other_faults.remove(known?);
-            return Some(name + " is over");
+            return Some(format!("a fault ends: {name}"));
         }
         // Identical randomized faults may overlap, but a network setting is on only once.
         if known.is_some() && !matches!(fault, Fault::Begin { .. }) {
             return None;
         }
         self.other_faults.push((name.clone(), u64::MAX));
-        Some(name + " begins")
+        Some(format!("a fault begins: {name}"))
     }
 
     pub(super) fn is_down(&self, server: u64) -> bool {
@@ -151,8 +151,8 @@ impl Faults {
 
 fn fault_name(kind: &str, servers: Parties, others: Parties) -> String {
     if others == Parties::ALL {
-        format!("{kind} ({servers})")
+        format!("{kind} (affects {servers})")
     } else {
-        format!("{kind} ({servers} against {others})")
+        format!("{kind} (between {servers} and {others})")
     }
 }

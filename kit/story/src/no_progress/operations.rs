@@ -237,7 +237,7 @@ impl Operations {
             let mut line = request.describe(format_numbers);
             // A controller's call site is inside a group's clerk, and adds nothing to the method.
             if let Some(server) = server {
-                line = format!("S{server} at {line}");
+                line = format!("S{server} {line}");
                 if seen_sites.insert(&request.site) {
                     line += &format!(" ({})", request.site);
                 }
@@ -252,7 +252,7 @@ impl Operations {
         if let Some(call) = ongoing.iter().filter(is_informative).min_by_key(|call| call.since) {
             let request = format!("{} {}", call.key.name(), format_numbers(&call.arguments));
             lines.push(format!(
-                "{} {request} ⇒ no reply yet ({})",
+                "at {}: {request} ⇒ still waiting ({})",
                 fmt_secs(call.since),
                 call.site
             ));
@@ -366,14 +366,18 @@ impl RequestSeries {
             }
             count += outcome.count;
             let other = server.filter(|&server| previous.replace(server) != Some(server));
-            let from = other.map(|server| format!("S{server}: ")).unwrap_or_default();
-            outcomes.push(from + &reply.as_deref().map_or("no reply".to_owned(), format_fields));
+            let from = other.map(|server| format!(" from S{server}")).unwrap_or_default();
+            outcomes.push(reply.as_deref().map_or("no reply".to_owned(), format_fields) + &from);
         }
-        let hidden = self.count - count;
-        let more = if hidden > 0 { format!("; {hidden} more not shown") } else { String::new() };
+        let more = match self.count - count {
+            0 => String::new(),
+            1 => "; 1 more call".to_owned(),
+            hidden => format!("; {hidden} more calls"),
+        };
         let times = if count > 1 { format!("{count}× ") } else { String::new() };
         let (since, arguments) = (fmt_secs(self.since), format_arguments(&self.arguments));
-        format!("{since} {times}{} {arguments} ⇒ {}{more}", self.method, outcomes.join(", then "))
+        let when = if self.count > 1 { format!("from {since} on") } else { format!("at {since}") };
+        format!("{when}: {times}{} {arguments} ⇒ {}{more}", self.method, outcomes.join(", then "))
     }
 }
 

@@ -25,6 +25,9 @@ const MAX_CELL_WIDTH: usize = 13;
 
 const MAX_SIMILAR_LINKS: usize = 4;
 
+/// A link that is only named keeps a reply of up to this many bytes, such as `Err="NotReady"`.
+const MAX_BRIEF_REPLY_LEN: usize = 24;
+
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
@@ -68,8 +71,8 @@ fn paragraph(head: &str, text: &str) -> Vec<String> {
     wrap_after(&head, &escaped(text), margin, WIDTH)
 }
 
-/// Returns the first blocks until `max_lines` is reached, then the names of the rest.
-fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
+/// Returns the first blocks until `max_lines` is reached, then `label` and the other names.
+fn fit_blocks(blocks: Vec<Block>, max_lines: usize, label: &str) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = Vec::new();
     for (name, block) in blocks {
@@ -80,7 +83,7 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
         }
     }
     if !rest.is_empty() {
-        lines.extend(paragraph("  also: ", &rest.join("; ")));
+        lines.extend(paragraph(label, &rest.join("; ")));
     }
     lines
 }
@@ -108,16 +111,31 @@ fn servers_by_value<'a>(
 
 fn heading(period: &Stretch, end: u64) -> String {
     let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
+    let messages = period.links.iter().flat_map(|it| it.replies.iter().chain([&it.requests]));
+    let has_series = messages.flat_map(|it| &it.fields).any(|field| field.contains(" … "));
+    let legend = if has_series { " (`a … b` means first a, later b)" } else { "" };
     match (&period.links[..], &period.stopped[..], &period.inside) {
-        ([], [], None) => "no calls between connected parties".to_owned(),
-        ([], _, None) => "the calls between connected parties have stopped:".to_owned(),
+        ([], [], None) => "no calls, apart from any that a fault blocks".to_owned(),
+        ([], _, None) => "no recent calls, apart from any that a fault blocks:".to_owned(),
         ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
-        _ => format!("calls in the {length} since {since}:"),
+        _ => format!("calls in the {length} since {since}{legend}:"),
     }
 }
 
 fn link_name(link: &Link) -> String {
     format!("{}× {} {}", link.requests.count, format_route(&link.from, link.to), link.method)
+}
+
+/// Returns a link's name, with its most frequent reply if that is short.
+fn link_summary(link: &Link) -> String {
+    let mut text = link_name(link);
+    if let Some(replies) = link.replies.first()
+        && let [field] = &replies.fields[..]
+        && field.len() <= MAX_BRIEF_REPLY_LEN
+    {
+        text += &format!(" ⇒ {}× {field}", replies.count);
+    }
+    text
 }
 
 /// Returns whether this is the first link with the most calls. A report always names it.
@@ -144,9 +162,10 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
             && !link.replies.is_empty();
         let is_redundant = is_further && !period.history.is_empty() || is_in_states;
         if is_named && is_redundant {
-            blocks.push((link_name(link), Vec::new()));
+            blocks.push((link_summary(link), Vec::new()));
         } else if is_named || is_new || is_busiest(period, link) {
-            blocks.push(link_block(link_name(link), &link_remarks(link, end), link));
+            let lines = link_lines(&link_name(link), &link_remarks(link, end), link);
+            blocks.push((link_summary(link), lines));
         }
         earlier.push(link);
     }
@@ -155,26 +174,27 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
     let detailed = if max_lines == usize::MAX { max_lines } else { blocks.len().max(min) };
     for link in period.stopped.iter().take(max_lines / 2) {
         let route = format_route(&link.from, link.to);
-        let result = if link.replies.is_empty() { ", no reply" } else { "" };
+        let result = match link.failed {
+            _ if !link.replies.is_empty() => "",
+            0 => ", still waiting",
+            _ => ", no reply",
+        };
         let name = format!("last {} at {} ({route}{result})", link.method, fmt_secs(link.last));
-        blocks.push(if blocks.len() < detailed {
-            link_block(name, "", link)
-        } else {
-            (name, vec![])
-        });
+        let lines = if blocks.len() < detailed { link_lines(&name, "", link) } else { vec![] };
+        blocks.push((name, lines));
     }
     // Always show the servers' RPC loop, however many lines the client's link takes.
     let first = blocks.iter().map(|(_, lines)| lines.len()).find(|&count| count > 0);
-    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1)));
+    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1), "  also: "));
     lines.extend(period.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
 
-fn link_block(name: String, remarks: &str, link: &Link) -> Block {
+fn link_lines(name: &str, remarks: &str, link: &Link) -> Vec<String> {
     let at = if link.site.is_empty() { "" } else { " at " };
     let mut lines = paragraph("  ", &format!("{name}{at}{}{remarks}", link.site));
     lines.extend(paragraph("      ", &format_exchange(link)));
-    (name, lines)
+    lines
 }
 
 fn format_route(from: &str, to: Option<u64>) -> String {
@@ -192,7 +212,7 @@ fn link_remarks(link: &Link, end: u64) -> String {
         text += &format!(", none after {}", fmt_secs(link.last));
     }
     if (3..link.requests.count).contains(&link.equal) {
-        text += &format!(", the last {} equal", link.equal);
+        text += &format!(", the last {} requests are identical", link.equal);
     }
     text + &describe_similar(link)
 }
@@ -202,12 +222,12 @@ fn describe_similar(link: &Link) -> String {
     if similar.is_empty() {
         String::new()
     } else if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
-        format!(" (similar to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
+        format!(" (similar calls to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
     } else if similar.len() <= MAX_SIMILAR_LINKS {
         let routes = Vec::from_iter(similar.iter().map(|(from, to)| format_route(from, *to)));
-        format!(" (similar: {})", routes.join(", "))
+        format!(" (similar calls: {})", routes.join(", "))
     } else {
-        format!(" ({} similar links)", similar.len())
+        format!(" (similar calls on {} other connections)", similar.len())
     }
 }
 
@@ -219,7 +239,7 @@ fn format_exchange(link: &Link) -> String {
         outcomes.push(format!("{}× {}", replies.count, replies.fields.join(", ")));
         pending = pending.saturating_sub(replies.count);
     }
-    for (count, outcome) in [(link.failed, "no reply"), (pending, "not returned")] {
+    for (count, outcome) in [(link.failed, "no reply"), (pending, "still waiting")] {
         if count > 0 {
             outcomes.push(format!("{count}× {outcome}"));
         }
@@ -265,7 +285,7 @@ fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
     });
     let long = Vec::from_iter(long.into_iter().map(|(field, block)| (field.name.clone(), block)));
     let left = max_lines.saturating_sub(lines.len()).max(2);
-    lines.extend(fit_blocks(long, left));
+    lines.extend(fit_blocks(long, left, "  fields not shown: "));
     lines
 }
 
@@ -278,11 +298,12 @@ fn state_table(heading: &str, fields: &[&Field]) -> Vec<String> {
         let cells = fields.iter().map(|field| field.values[column].1.clone());
         add_column(&mut lines, format!("S{id}"), cells.collect());
     }
-    for count in (1..=3).rev() {
+    let long = "changed at (on any server)";
+    for (count, heading) in [(3, long), (2, long), (1, long), (1, "changed at")] {
         let mut wide = lines.clone();
         let cells = Vec::from_iter(fields.iter().map(|field| format_write_sites(field, count)));
         if cells.iter().any(|cell| !cell.is_empty()) {
-            add_column(&mut wide, "written at".to_owned(), cells);
+            add_column(&mut wide, heading.to_owned(), cells);
         }
         if wide.iter().all(|line| line.chars().count() <= WIDTH) {
             return wide;
@@ -294,7 +315,7 @@ fn state_table(heading: &str, fields: &[&Field]) -> Vec<String> {
 /// Writes the latest lines that have changed a field, without their folders.
 fn format_write_sites(field: &Field, count: usize) -> String {
     let names = field.sites.iter().take(count).filter_map(|site| site.rsplit('/').next());
-    Vec::from_iter(names).join(" ")
+    Vec::from_iter(names).join(", ")
 }
 
 fn add_column(lines: &mut [String], heading: String, cells: Vec<String>) {

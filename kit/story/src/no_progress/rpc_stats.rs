@@ -154,8 +154,8 @@ impl RpcStats {
     /// If a thread is blocked in a call, returns the start time and a description.
     pub(super) fn describe_wait(&self, thread: u64) -> Option<(u64, String)> {
         let call = self.ongoing.get(&thread)?;
-        let kind = if call.has_route { "a call" } else { "a lost call" };
-        Some((call.since, format!("in {kind} of {}", call.name())))
+        let how = if call.has_route { "in" } else { "for an unreachable server in" };
+        Some((call.since, format!("{how} a call of {}", call.name())))
     }
 
     /// Returns the links with calls since `cutoff`. `client` is the one that has waited longest.

@@ -81,10 +81,8 @@ impl States {
             Vec::from_iter(self.servers.iter().filter(|(_, it)| it.read_at + MILLISECOND < end));
         let oldest = stale.iter().map(|(_, it)| it.read_at).min()?;
         let who = server_list(stale.iter().map(|(id, _)| **id));
-        Some(format!(
-            "{who} could not be read at the end: the state is as old as {}",
-            fmt_secs(oldest)
-        ))
+        let when = fmt_secs(oldest) + if stale.len() > 1 { " or later" } else { "" };
+        Some(format!("{who} could not be read at the end: the state shown was read at {when}"))
     }
 
     /// Quotes the longest field of all servers, if the table has only its summary.
@@ -185,8 +183,8 @@ fn summarize_value(value: &str) -> String {
         *variants.entry(variant_name(item)).or_default() += 1;
     }
     if (2..=4).contains(&variants.len()) && !variants.contains_key("") {
-        let counts = Vec::from_iter(variants.iter().map(|(name, n)| format!("{n} {name}")));
-        return format!("[{}]", counts.join(", "));
+        let counts = Vec::from_iter(variants.iter().map(|(name, n)| format!("{n} with {name}")));
+        return format!("[{count}: {}]", counts.join(", "));
     }
     let keys = Vec::from_iter(items.iter().filter_map(|item| Some(item.split_once(": ")?.0)));
     if value.starts_with('[') || keys.len() < items.len() {
@@ -195,8 +193,8 @@ fn summarize_value(value: &str) -> String {
     match keys.join(",") {
         _ if items.len() == 1 && value.len() <= 3 * MAX_VALUE_LEN => value.to_owned(),
         // A key that is a struct has been cut at its first field.
-        keys if keys.len() <= MAX_VALUE_LEN / 2 && !keys.contains('{') => {
-            format!("{{keys {keys}}}")
+        all if all.len() <= MAX_VALUE_LEN / 2 && !all.contains('{') => {
+            format!("{{{}: ..}}", keys.join(": ..,"))
         }
         _ => format!("{{{count}}}"),
     }

@@ -102,12 +102,13 @@ impl WaitReporter<'_> {
                 self.reported.contains(&thread) || self.threads.is_client_thread(thread);
             let has_gone_silent = self.threads.active_background.contains(&thread)
                 && self.rpc_stats.last_call_time() < cutoff;
+            // A long call alone is normal: each heartbeat to a server that is cut off makes one.
+            let is_in_call = self.rpc_stats.call_of(thread).is_some();
             let is_suspect = server.is_some_and(|server| {
-                suspects.contains(&server) && (has_gone_silent || states.has_backlog(server))
+                suspects.contains(&server)
+                    && (has_gone_silent || !is_in_call && states.has_backlog(server))
             });
-            let is_busy =
-                self.rpc_stats.call_of(thread).is_some() && !self.threads.operations.has_clients;
-            if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect || is_busy) {
+            if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect) {
                 continue;
             }
             if let Some((other, role)) = live.blocked_on

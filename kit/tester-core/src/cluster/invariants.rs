@@ -36,9 +36,13 @@ impl<N: Node> Cluster<N> {
             return;
         }
         let inspect = self.inspector();
-        let (rules, read) = replicas::agreement_invariant(self.context(), name, move |i, show| {
-            inspect(i, &mut |node| node.show_replica(show));
-        });
+        let persisters = Arc::clone(&self.persisters);
+        let (rules, read) = replicas::agreement_invariant(
+            self.context(),
+            name,
+            move |i, show| inspect(i, &mut |node| node.show_replica(show)),
+            move |i| persisters.with(|all| all[i].peek_sizes()).is_none_or(|(_, size)| size > 0),
+        );
         self.add_monitor(rules, read);
     }
 

@@ -156,14 +156,15 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             for text in texts.chain(&mut summary.story.place) {
                 *text = with_functions(text, &[]);
             }
-            // A violation at startup has no source location, and the server has applied no command.
-            if failed.finding.breach.as_ref().is_some_and(|it| it.diverged && it.place.is_some())
+            // Replicas that diverge without applying a command, as in a restart, already have a hint.
+            if failed.finding.breach.as_ref().is_some_and(|it| it.diverged)
+                && failed.finding.hints.is_empty()
                 && let Some(layer) = summary.layer_below()
             {
-                let hint = format!(
-                    "{layer} may have applied different commands at one index: run its tests too"
-                );
-                failed.finding.hints.insert(0, hint);
+                failed.finding.hints.push(format!(
+                    "check that a command has the same effect on every server. If it has, run the \
+                     tests of {layer} too"
+                ));
             }
             failed.trace_summary = Some(Arc::new(summary));
         }

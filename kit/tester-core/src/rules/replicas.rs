@@ -7,9 +7,11 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
 
 use record::debug::canonical;
+use record::description::Change;
 
 use super::monitor::ReadView;
-use super::{Broken, Rules, Servers, Step};
+use super::step::OtherCause;
+use super::{Broken, Kind, Rules, Servers, Step};
 use crate::run::budget::Budget;
 use crate::run::context::Context;
 use crate::run::difference::{changed_fields, excerpts};
@@ -30,8 +32,12 @@ pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
 /// `None`; these compare equal, so they trigger no check.
 type ReplicaView = Option<(u64, String)>;
 
-/// For each index, the first step that reported a state, and all servers that reported one.
-type History = BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>;
+/// What the rule knows about the replicas.
+pub(crate) struct History {
+    /// For each index, the first step that reported a state, and all servers that reported one.
+    states: BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>,
+    has_snapshot: Box<dyn Fn(usize) -> bool + Send>,
+}
 
 /// Formats states within the budget.
 #[derive(Default)]
@@ -98,6 +104,7 @@ pub(crate) fn agreement_invariant(
     context: &Context,
     name: &'static str,
     show: impl Fn(usize, Show<'_>) + Send + 'static,
+    has_snapshot: impl Fn(usize) -> bool + Send + 'static,
 ) -> (Rules<ReplicaView, History>, ReadView<ReplicaView>) {
     // If a violation ends the run, a replay must not find it earlier than the first run did.
     let is_thorough = labrt::replaying() && context.checks().warns_only();
@@ -113,12 +120,14 @@ pub(crate) fn agreement_invariant(
         });
         view
     };
-    (Rules::new(History::new()).rule(name, replicas_agree).remember(update_history), Box::new(read))
+    let history = History { states: BTreeMap::new(), has_snapshot: Box::new(has_snapshot) };
+    (Rules::new(history).rule(name, replicas_agree).remember(update_history), Box::new(read))
 }
 
 fn update_history(history: &mut History, step: &Step<ReplicaView>) {
     if let Some((index, _)) = step.after() {
-        history.entry(*index).or_insert_with(|| (step.clone(), Vec::new())).1.push(step.server);
+        let entry = history.states.entry(*index).or_insert_with(|| (step.clone(), Vec::new()));
+        entry.1.push(step.server);
     }
 }
 
@@ -128,14 +137,15 @@ fn replicas_agree(
     _: &Servers<'_, ReplicaView>,
 ) -> Result<(), Broken> {
     let Some((index, state)) = step.after() else { return Ok(()) };
-    let Some((first, _)) = history.get(index) else { return Ok(()) };
+    let Some((first, _)) = history.states.get(index) else { return Ok(()) };
     let (_, earlier) = first.after().as_ref().expect("the memory has only steps with a state");
     let Some([theirs, ours]) = difference(earlier, state) else { return Ok(()) };
-    let (other, seconds) = (first.origin.server_id, first.origin.time.as_secs_f64());
+    let (id, seconds) = (first.origin.server_id, first.origin.time.as_secs_f64());
+    let other = if first.server == step.server { "it".to_owned() } else { format!("S{id}") };
     let mut text = format!(
-        "at index {index} it has {ours}, but S{other} had {theirs} there, at {seconds:.3} s"
+        "at index {index} it has {ours}, but {other} had {theirs} at this index, at {seconds:.3} s"
     );
-    let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
+    let mut earlier = history.states.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
         Some((equal, _)) if equal + 1 == *index => text += "; this is the first index that differs",
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
@@ -145,9 +155,35 @@ fn replicas_agree(
         Some((index, state)) => format!("index {index}: {state}"),
         None => "(not read)".to_owned(),
     });
-    Err(Broken { is_divergence: true, ..broken }.or_wrong_view(
-        "`show_replica` must show nothing local, and an index that changes together with the state",
-    ))
+    let alternative = likely_cause(history, *index, first, step).map(Box::new);
+    Err(Broken { is_divergence: true, alternative, ..broken })
+}
+
+/// Returns why two steps may differ at `index`, or `None` if both seem to apply one command.
+fn likely_cause(
+    history: &History,
+    index: u64,
+    first: &Step<ReplicaView>,
+    step: &Step<ReplicaView>,
+) -> Option<OtherCause> {
+    let index_before = |step: &Step<ReplicaView>| Some(step.change()?.0.as_ref()?.0);
+    let may_restore = |step: &Step<ReplicaView>| {
+        index > 0 && index_before(step) != Some(index - 1) && (history.has_snapshot)(step.server)
+    };
+    if index_before(step) == Some(index) {
+        Some(OtherCause::Code(
+            "the state has changed, but the index has not: change both together, and only to apply \
+             a command or a snapshot. `show_replica` must show nothing local",
+        ))
+    } else if may_restore(step) || may_restore(first) {
+        Some(OtherCause::Code("perhaps the snapshot lacks this field, or it is not restored"))
+    } else if index == 0 || step.kind == Kind::Start {
+        Some(OtherCause::View(
+            "`show_replica` must show nothing local, and an index that changes together with the state",
+        ))
+    } else {
+        None
+    }
 }
 
 /// Returns the first field in which two states differ, whatever the order of their maps and sets.
@@ -163,14 +199,27 @@ fn difference(one: &str, other: &str) -> Option<[String; 2]> {
     let Some(change) = changed_fields(&one, &other).into_iter().next() else {
         return Some(excerpts([&one, &other]));
     };
-    let path = change.path;
-    Some(excerpts([&change.old, &change.new]).map(|value| {
-        match (value.is_empty(), change.is_of_items) {
-            (true, _) => "no such item".to_owned(),
-            (false, true) => format!("{value} in {path}"),
-            (false, false) => format!("{path} = {value}"),
-        }
-    }))
+    // A map's lost entries come as one list. In the other direction, each has its own path.
+    if change.is_of_items
+        && change.new.is_empty()
+        && let Some(reverse) = changed_fields(&other, &one).first()
+    {
+        let [new, old] = describe_sides(reverse);
+        return Some([old, new]);
+    }
+    Some(describe_sides(&change))
+}
+
+/// Describes what a state has before and after a change.
+fn describe_sides(change: &Change) -> [String; 2] {
+    let path = &change.path;
+    let [old, new] = excerpts([&change.old, &change.new]);
+    [(&old, &new), (&new, &old)].map(|(own, other)| match (own.is_empty(), change.is_of_items) {
+        (true, true) => format!("no {other} in {path}"),
+        (true, false) => format!("no {path}"),
+        (false, true) => format!("{own} in {path}"),
+        (false, false) => format!("{path} = {own}"),
+    })
 }
 
 #[cfg(test)]
@@ -190,8 +239,8 @@ mod tests {
         let state = |sessions| format!("S {{ values: {{1: 2}}, sessions: {{{sessions}}} }}");
         for (one, other, expected) in [
             ("7: 1, 8: 1", "8: 2, 7: 1", ["sessions[8] = 1", "sessions[8] = 2"]),
-            ("7: 1, 8: 1", "8: 1", ["7: 1 in sessions", "no such item"]),
-            ("", "8: 1", ["no such item", "sessions[8] = 1"]),
+            ("7: 1, 8: 1", "8: 1", ["sessions[7] = 1", "no sessions[7]"]),
+            ("", "8: 1", ["no sessions[8]", "sessions[8] = 1"]),
         ] {
             assert_eq!(difference(&state(one), &state(other)).unwrap(), expected);
         }

@@ -8,6 +8,9 @@ use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use labrt::{Failure, Run};
 use record::{FailureKind, Finding};
 
+/// Stands for the thread in the failure of a post-run check.
+pub(crate) const THREAD_NAME: &str = "post-run check";
+
 /// The result of a post-run check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CheckResult {
@@ -59,7 +62,7 @@ pub(crate) fn run_all(
                 run.result = Err(Failure {
                     message,
                     location: Some(location.to_string()),
-                    thread: "post-run check".to_owned(),
+                    thread: THREAD_NAME.to_owned(),
                     time: run.stats.lab_time,
                 });
                 found = Some(finding);

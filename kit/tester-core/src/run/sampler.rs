@@ -77,7 +77,7 @@ impl Sampler {
         let budget = budget.clone();
         self.0.budgets.with(|all| all.push(budget.clone()));
         move || match budget.exhausted_at().as_ref().map(Duration::as_secs_f64) {
-            Some(at) => format!("note: after {at:.3} s, {effect}: the budget for that was spent"),
+            Some(at) => format!("note: after {at:.3} s, {effect}, to keep the test fast"),
             None => String::new(),
         }
     }

@@ -241,7 +241,7 @@ fn a_report_says_when_the_budget_of_the_rules_was_spent_X() {
 }
 
 const DIVERGENCE: &str =
-    r#"at index 2 it has state["value"] = 6, but S0 had state["value"] = 5 there"#;
+    r#"at index 2 it has state["value"] = 6, but S0 had state["value"] = 5 at this index"#;
 
 /// Makes two replicas diverge in a child test, which then fails if `fails` is set.
 fn run_diverging_replicas(fails: bool) -> Option<ChildOutput> {
@@ -258,7 +258,24 @@ fn run_diverging_replicas(fails: bool) -> Option<ChildOutput> {
 #[test]
 fn replicas_must_agree_at_an_index_X() {
     let Some(output) = run_diverging_replicas(false) else { return };
-    output.assert_contains(&[DIVERGENCE, "hint: the view itself may be wrong: `show_replica`"]);
+    output.assert_contains(&[DIVERGENCE]);
+    assert!(!output.stderr.contains("`show_replica`"), "{}", output.stderr);
+}
+
+#[test]
+fn a_difference_after_a_restart_points_to_the_snapshot_X() {
+    let body = |ctx: &Context| {
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |setup| {
+            // The second start restores the index, but not the value.
+            setup.persister.save(vec![0_u8], vec![1_u8]);
+            Replica(Arc::new(Register(Mutex::new((setup.incarnation - 1, 0)))))
+        });
+        set_value(&cluster, 0, 7);
+        cluster.restart(0);
+    };
+    let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
+    output
+        .assert_contains(&[r#"but it had state["value"] = 7"#, "hint: perhaps the snapshot lacks"]);
 }
 
 #[test]
