@@ -53,7 +53,8 @@ pub(crate) fn basic(ctx: &Context, make: MakeServer, year: u16) {
     }
     let joined = clerk.query(None);
     check_transfers(&clerk, &joined, &before);
-    ensure_eq!(joined.groups[&15], ["15a", "15b", "15b"], WrongResult, "the servers of group 15");
+    let servers = joined.groups.get(&15).cloned().unwrap_or_default();
+    ensure_eq!(servers, ["15a", "15b", "15b"], WrongResult, "the servers of group 15");
 
     ctx.next_part("Test (4A): Minimal transfers after leaves");
     for gid in 11..=15 {
@@ -110,7 +111,8 @@ fn historical_queries(cluster: &Controllers, clerk: &Clerk, history: &[Config]) 
                 clerk.query(Some(config.num)),
                 *config,
                 WrongResult { index: config.num },
-                "historical config differs"
+                "historical config differs in query(Some({})), while S{server} is down",
+                config.num
             );
         }
         cluster.restart(server);
@@ -140,7 +142,7 @@ fn move_shards(clerk: &Clerk) {
         config.shards,
         std::array::from_fn(target),
         WrongResult { index: config.num },
-        "the owners of the shards"
+        "the owners of the shards after a move of each shard"
     );
     clerk.leave(&[503]);
     clerk.leave(&[504]);
@@ -169,19 +171,34 @@ pub(crate) fn minimal_again(ctx: &Context, make: MakeServer) {
     let three = clerk.query(None);
     let moved = changed(&two, &three);
     if moved.iter().any(|(_, to)| *to != 3) {
-        blame(&clerk, two.num, &three, &format!("moved between old groups: {moved:?}"));
+        blame(&clerk, two.num, &three, &format!("moved between old groups (from, to): {moved:?}"));
     }
     if moved.len() > MOST {
-        blame(&clerk, two.num, &three, &format!("too many shards moved: {moved:?}"));
+        blame(
+            &clerk,
+            two.num,
+            &three,
+            &format!("too many shards moved (limit: {MOST}): {moved:?}"),
+        );
     }
 
     clerk.leave(&[1]);
     let left = clerk.query(None);
     let moved = changed(&three, &left);
     if moved.iter().any(|(from, _)| *from != 1) {
-        blame(&clerk, three.num, &left, &format!("moved from a group that stays: {moved:?}"));
+        blame(
+            &clerk,
+            three.num,
+            &left,
+            &format!("moved from a group that stays (from, to): {moved:?}"),
+        );
     }
     if moved.len() > MOST {
-        blame(&clerk, three.num, &left, &format!("too many shards moved: {moved:?}"));
+        blame(
+            &clerk,
+            three.num,
+            &left,
+            &format!("too many shards moved (limit: {MOST}): {moved:?}"),
+        );
     }
 }

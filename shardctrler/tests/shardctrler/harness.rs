@@ -36,10 +36,11 @@ use std::fmt::Debug;
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
-use tester::for_suites::note_without_key;
-use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure_eq, fail};
+use tester::for_suites::{Shared, note_without_key};
+use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure_eq, fail, finding};
 
-use crate::model::check_changes;
+use crate::history::in_order;
+use crate::model::{Call, check_changes_with, next_changes};
 
 /// The number of servers of the controller in the course's tests.
 pub(crate) const SERVERS: usize = 3;
@@ -75,77 +76,100 @@ tester::node! {
 /// What a clerk returns for a change: nothing, or a result.
 trait Outcome: Sized {
     /// Fails the test if the controller has refused the change.
-    fn expect_done(self, change: &str);
+    fn expect_done(self, change: &Call);
 
     /// Accepts any outcome.
     fn allow_refusal(self) {}
 }
 
 impl Outcome for () {
-    fn expect_done(self, _: &str) {}
+    fn expect_done(self, _: &Call) {}
 }
 
 impl<E: Debug> Outcome for Result<(), E> {
     #[track_caller]
-    fn expect_done(self, change: &str) {
+    fn expect_done(self, change: &Call) {
         if let Err(error) = self {
-            fail!(
-                WrongResult { found: error, hint: "the request may have been executed twice" },
-                "{change} was refused: {error:?}"
-            );
+            let mut finding = finding!(WrongResult { found: error });
+            // The second execution of a move is as valid as the first.
+            if !matches!(change, Call::Move { .. }) {
+                finding = finding.hint("the request may have been executed twice");
+            }
+            tester::raise(finding, format!("{change} is valid, but was refused: {error:?}"));
         }
     }
 }
 
 /// A clerk of this crate.
-pub(crate) struct Clerk(shardctrler::Clerk);
+pub(crate) struct Clerk {
+    clerk: shardctrler::Clerk,
+    /// The changes that the clerk has sent, by the newest configuration that it had seen.
+    sent: Shared<BTreeMap<u64, Vec<Call>>>,
+}
 
 impl Clerk {
     /// Makes a clerk that calls the servers through these ends.
     pub(crate) fn new(ends: Vec<ClientEnd>) -> Self {
-        Clerk(shardctrler::Clerk::new(ends))
+        Clerk { clerk: shardctrler::Clerk::new(ends), sent: Shared::new([(0, Vec::new())].into()) }
     }
 
     /// Adds groups.
     #[track_caller]
     pub(crate) fn join(&self, groups: &Groups) {
-        let gids = groups.keys();
-        note_without_key(true, format_args!("join({gids:?})"), || self.0.join(groups))
-            .expect_done("a join");
+        let change = Call::Join(groups.clone());
+        self.send(&change, || self.clerk.join(groups)).expect_done(&change);
     }
 
     /// Removes groups.
     #[track_caller]
     pub(crate) fn leave(&self, gids: &[Gid]) {
-        note_without_key(true, format_args!("leave({gids:?})"), || self.0.leave(gids))
-            .expect_done("a leave");
+        let change = Call::Leave(gids.to_vec());
+        self.send(&change, || self.clerk.leave(gids)).expect_done(&change);
     }
 
     /// Adds groups that are present. The controller may refuse this.
     pub(crate) fn join_again(&self, groups: &Groups) {
-        let gids = groups.keys();
-        note_without_key(true, format_args!("join({gids:?})"), || self.0.join(groups))
-            .allow_refusal();
+        self.send(&Call::Join(groups.clone()), || self.clerk.join(groups)).allow_refusal();
     }
 
     /// Removes groups that have left. The controller may refuse this.
     pub(crate) fn leave_again(&self, gids: &[Gid]) {
-        note_without_key(true, format_args!("leave({gids:?})"), || self.0.leave(gids))
-            .allow_refusal();
+        self.send(&Call::Leave(gids.to_vec()), || self.clerk.leave(gids)).allow_refusal();
     }
 
     /// Gives a shard to a group.
     #[track_caller]
     pub(crate) fn move_shard(&self, shard: usize, gid: Gid) {
-        let call = || self.0.move_shard(shard, gid);
-        note_without_key(true, format_args!("move_shard({shard}, {gid})"), call)
-            .expect_done("a move");
+        let change = Call::Move { shard, gid };
+        self.send(&change, || self.clerk.move_shard(shard, gid)).expect_done(&change);
     }
 
     /// Returns the configuration with this number, or the newest one if there
     /// is no such configuration.
     pub(crate) fn query(&self, num: Option<u64>) -> Config {
-        note_without_key(false, format_args!("query({num:?})"), || self.0.query(num))
+        let config =
+            note_without_key(false, format_args!("query({num:?})"), || self.clerk.query(num));
+        if num.is_none() {
+            self.sent.with(|sent| _ = sent.entry(config.num).or_default());
+        }
+        config
+    }
+
+    fn send<T: Debug>(&self, change: &Call, call: impl FnOnce() -> T) -> T {
+        self.sent.with(|sent| {
+            sent.values_mut().next_back().expect("`new` adds an entry").push(change.clone());
+        });
+        note_without_key(true, format_args!("{change}"), call)
+    }
+
+    /// Returns this clerk's [`next_changes`], unless other clerks have made changes meanwhile.
+    fn changes_after(&self, list: &[Config]) -> Option<Vec<Call>> {
+        let (sent, num) = (self.sent.get(), list.last()?.num);
+        let (&first, changes) = sent.range(..=num).next_back()?;
+        let &last = sent.keys().find(|&&seen| seen > num)?;
+        let start = list.iter().position(|config| config.num == first)?;
+        let is_alone = last - first <= changes.len() as u64;
+        is_alone.then(|| next_changes(&list[start..], &in_order(changes)))
     }
 }
 
@@ -186,7 +210,7 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
         Vec::from_iter(config.groups.keys().copied()),
         expected,
         WrongResult { index: config.num },
-        "groups"
+        "the gids in the newest configuration"
     );
     if gids.is_empty() {
         return;
@@ -200,7 +224,10 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
     if let (Some(min), Some(max)) = (counts.clone().min(), counts.max())
         && max > min + 1
     {
-        blame(clerk, 0, &config, &format!("max {max} too much larger than min {min}"));
+        let symptom = format!(
+            "max {max} too much larger than min {min}: the groups may differ by only one shard"
+        );
+        blame(clerk, 0, &config, &symptom);
     }
 }
 
@@ -211,7 +238,8 @@ pub(crate) fn blame(clerk: &Clerk, since: u64, last: &Config, symptom: &str) -> 
     // Limit the number of queries, because `last.num` may be wrong and huge.
     let nums = since.max(last.num.saturating_sub(100))..last.num;
     let list = Vec::from_iter(nums.map(|num| clerk.query(Some(num))).chain([last.clone()]));
-    check_changes(&list, &format!("{symptom}\n"));
+    let requests = |earlier: &[Config]| clerk.changes_after(earlier).unwrap_or_default();
+    check_changes_with(&list, &format!("{symptom}\n"), requests);
     let owners = last.shards;
     fail!(WrongResult { index: last.num, found: owners }, "{symptom}\nowners {owners:?}")
 }
@@ -252,7 +280,7 @@ pub(crate) fn check_owners(more: &Config, fewer: &Config) {
                 *owner,
                 other,
                 WrongResult { shard },
-                "non-minimal transfer of shard {shard}"
+                "non-minimal transfer of shard {shard}: its owner must not change"
             );
         }
     }

@@ -5,10 +5,16 @@ use shardctrler::Config;
 use tester::{CheckResult, Context, Finding, ensure_eq, fail};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
-use crate::model::{Call, Controller, check_changes};
+use crate::model::{Call, Controller, check_changes_with, next_changes};
 
 /// The calls of some clients, with what the queries returned.
 pub(crate) type History = Vec<Operation<Call, Option<Config>>>;
+
+/// Returns the history of changes that one clerk has made, one after the other.
+pub(crate) fn in_order(changes: &[Call]) -> History {
+    let operation = |(call, input)| Operation { client: 0, input, call, output: None, ret: call };
+    (0..).zip(changes.iter().cloned()).map(operation).collect()
+}
 
 /// A client whose calls are recorded.
 pub(crate) struct Client {
@@ -67,14 +73,14 @@ pub(crate) fn check_history(ctx: &Context, cluster: &Controllers, mut history: H
         list[0],
         Config::default(),
         WrongResult { index: 0 },
-        "configuration 0 has no groups"
+        "the result of query(Some(0)) (rule 2)"
     );
     for (num, config) in (0..).zip(&list) {
         ensure_eq!(
             config.num,
             num,
             WrongResult { index: num },
-            "query({num}) returned another configuration"
+            "the number of the configuration that query(Some({num})) returns"
         );
     }
     history.append(&mut reader.history);
@@ -99,7 +105,7 @@ fn check_list(list: &[Config], history: &History) {
             );
         }
     }
-    check_changes(list, "");
+    check_changes_with(list, "", |earlier| next_changes(earlier, history));
 }
 
 /// Checks a history.

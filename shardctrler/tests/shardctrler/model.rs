@@ -7,11 +7,13 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::fmt;
 
 use porcupine::NondeterministicModel;
 use shardctrler::{Config, N_SHARDS};
 
 use crate::harness::{Gid, Groups};
+use crate::history::History;
 
 /// A call of a client.
 #[derive(Clone, Debug)]
@@ -29,6 +31,17 @@ pub(crate) enum Call {
     },
     /// Reads a configuration.
     Query(Option<u64>),
+}
+
+impl fmt::Display for Call {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Call::Join(groups) => write!(f, "join({:?})", groups.keys()),
+            Call::Leave(gids) => write!(f, "leave({gids:?})"),
+            Call::Move { shard, gid } => write!(f, "move_shard({shard}, {gid})"),
+            Call::Query(num) => write!(f, "query({num:?})"),
+        }
+    }
 }
 
 /// A controller whose configurations are this list at the end of the test. Its
@@ -64,18 +77,66 @@ impl NondeterministicModel for Controller {
 
 /// Returns whether a change may turn one configuration into another.
 pub(crate) fn leads_to(before: &Config, change: &Call, after: &Config) -> bool {
+    match change {
+        Call::Join(_) | Call::Leave(_) => {
+            after.groups == groups_after(before, change) && check_balance(before, after).is_ok()
+        }
+        Call::Move { shard, gid } => {
+            let mut shards = before.shards;
+            shards[*shard] = *gid;
+            (after.shards, &after.groups) == (shards, &before.groups)
+        }
+        Call::Query(_) => false,
+    }
+}
+
+fn groups_after(before: &Config, change: &Call) -> Groups {
     let mut groups = before.groups.clone();
     match change {
         Call::Join(joining) => groups.extend(joining.clone()),
         Call::Leave(leaving) => groups.retain(|gid, _| !leaving.contains(gid)),
-        Call::Move { shard, gid } => {
-            let mut shards = before.shards;
-            shards[*shard] = *gid;
-            return (after.shards, &after.groups) == (shards, &groups);
-        }
-        Call::Query(_) => return false,
+        Call::Move { .. } | Call::Query(_) => {}
     }
-    after.groups == groups && check_balance(before, after).is_ok()
+    groups
+}
+
+/// Returns the changes that can be next after the configurations in `list`. `history` has all
+/// changes since the first of them. Returns none if the changes do not explain the list.
+pub(crate) fn next_changes(list: &[Config], history: &History) -> Vec<Call> {
+    // A change with the flag need not create a configuration, such as a move to the shard's owner.
+    let changes = history.iter().filter(|it| !matches!(it.input, Call::Query(_)));
+    let mut open = Vec::from_iter(changes.map(|it| (it, false)));
+    open.sort_by_key(|(it, _)| it.call);
+    for (i, before) in list.iter().enumerate() {
+        let mut next = Vec::new();
+        let mut earliest_return = i64::MAX;
+        for (change, is_optional) in &mut open {
+            if change.call > earliest_return {
+                break;
+            }
+            next.push(*change);
+            *is_optional |= leads_to(before, &change.input, before);
+            if !*is_optional {
+                earliest_return = earliest_return.min(change.ret);
+            }
+        }
+        let Some(after) = list.get(i + 1) else {
+            return next.iter().map(|it| it.input.clone()).collect();
+        };
+        // A move that also removes a group can pass `check_change`, and must not end the search.
+        let only_shards = Config { groups: before.groups.clone(), ..after.clone() };
+        let is_one_move = moves(before, after) == 1;
+        next.retain(|it| match it.input {
+            Call::Move { .. } if is_one_move => leads_to(before, &it.input, &only_shards),
+            _ => leads_to(before, &it.input, after),
+        });
+        let Some(&made) = next.first() else { break };
+        // If two concurrent changes fit, both stay open.
+        if next.get(1).is_none_or(|other| other.call > made.ret) {
+            open.retain(|(it, _)| it.call != made.call && it.ret > made.call);
+        }
+    }
+    Vec::new()
 }
 
 /// Checks what holds between two configurations, whichever call has made the change.
@@ -93,29 +154,63 @@ pub(crate) fn check_change(before: &Config, after: &Config) -> Result<(), String
     }
 }
 
-/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
+/// Like [`check_changes_with`], if the test's requests are unknown.
 #[track_caller]
+#[allow(dead_code, reason = "for mine.rs")]
 pub(crate) fn check_changes(list: &[Config], symptom: &str) {
-    for (before, after) in list.iter().zip(&list[1..]) {
+    check_changes_with(list, symptom, |_| Vec::new());
+}
+
+/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
+/// `requests` gets the configurations before that one, and returns their [`next_changes`].
+#[track_caller]
+pub(crate) fn check_changes_with(
+    list: &[Config],
+    symptom: &str,
+    requests: impl Fn(&[Config]) -> Vec<Call>,
+) {
+    for (i, (before, after)) in list.iter().zip(&list[1..]).enumerate() {
         if let Err(rule) = check_change(before, after) {
             let moved = (0..N_SHARDS).find(|&it| before.shards[it] != after.shards[it]);
             tester::fail!(
                 WrongResult { index: after.num, shard: moved.unwrap_or(0), found: after.shards },
-                "{symptom}configuration {} breaks {rule}\n{}",
+                "{symptom}configuration {} breaks {}",
                 after.num,
-                comparison(before, after)
+                comparison(before, after, rule, requests(&list[..=i]))
             );
         }
     }
 }
 
-/// Returns the lines that compare a configuration with the one before it.
-fn comparison(before: &Config, after: &Config) -> String {
-    let mut lines = Vec::new();
-    for (request, with, without) in [("Join", after, before), ("Leave", before, after)] {
+/// Returns the broken rule, and the lines that compare a configuration with the one before it.
+/// `rule` comes from [`check_change`], which takes each change of the groups for a join or a leave.
+fn comparison(before: &Config, after: &Config, rule: String, mut requests: Vec<Call>) -> String {
+    let mut lines = vec![rule];
+    let is_move = |call: &Call| matches!(call, Call::Move { .. });
+    let fits = |call: &Call| groups_after(before, call) == after.groups;
+    let mut is_rebalanced = before.groups != after.groups;
+    if is_rebalanced {
+        if requests.is_empty() {
+            lines[0] += " (if the request was a move: rule 5, because the groups change)";
+        } else if requests.iter().any(fits) {
+            requests.retain(fits);
+        } else {
+            is_rebalanced = false;
+            lines[0] = if requests.iter().all(is_move) {
+                "rule 5: a move changes only one shard, and must not add or remove a group".into()
+            } else {
+                "rule 1: its groups are not the result of the next request".into()
+            };
+        }
+    }
+    if !requests.is_empty() {
+        let names = Vec::from_iter(requests.iter().map(Call::to_string)).join(" or ");
+        lines.push(format!("the test's request after configuration {} was {names}", before.num));
+    }
+    for (verb, with, without) in [("added", after, before), ("removed", before, after)] {
         let gids = Vec::from_iter(with.groups.keys().filter(|it| !without.groups.contains_key(it)));
-        if !gids.is_empty() {
-            lines.push(format!("the change is a {request} of {gids:?}"));
+        if !gids.is_empty() && (requests.is_empty() || !is_rebalanced) {
+            lines.push(format!("the controller has {verb} the groups {gids:?}"));
         }
     }
     lines.push(format!("owners before {:?}\nowners after  {:?}", before.shards, after.shards));
@@ -129,13 +224,13 @@ fn comparison(before: &Config, after: &Config) -> String {
         let giver = &before.shards[shard];
         let mut takers = moved.iter().map(|&it| &after.shards[it]);
         if takers.any(|it| it == giver || count(after, it) > count(after, giver)) {
-            needless.push(format!("{shard} ({giver}→{})", after.shards[shard]));
+            needless.push(format!("shard {shard} ({giver}→{})", after.shards[shard]));
         }
     }
     // If the result is uneven, fewer moves need not make it better.
     let is_even = check_balance(after, after).is_ok();
-    if is_even && !needless.is_empty() {
-        lines.push(format!("any one of these shards could have stayed: {}", needless.join(", ")));
+    if is_rebalanced && is_even && !needless.is_empty() {
+        lines.push(format!("{} did not need to move", needless.join(" or ")));
     }
     lines.join("\n")
 }
@@ -165,7 +260,9 @@ fn check_balance(before: &Config, after: &Config) -> Result<(), String> {
     let (share, one_more) = (N_SHARDS / n, N_SHARDS % n);
     let counts = owned(after);
     if !counts.iter().all(|count| (share..=share + 1).contains(count)) {
-        return Err(format!("rule 3: its groups have {counts:?} shards"));
+        return Err(format!(
+            "rule 3: its groups have {counts:?} shards, but may differ by only one"
+        ));
     }
     // The fewest shards move if the groups that own the most shards may keep one shard more.
     let mut old = owned(before);
@@ -205,11 +302,29 @@ mod tests {
             let error = check_change(&before, &config(shards, gids)).unwrap_err();
             assert!(error.starts_with(&format!("rule {expected}")), "{error}");
         }
-        let text = comparison(&before, &config([1, 1, 1, 1, 3, 3, 2, 2, 2, 3], &[1, 2, 3]));
-        for part in ["a Join of [3]", "1: 7→4, 2: 3→3, 3: 0→3", "have stayed: 9 (2→3)"] {
+        let join = Call::Join([(3, vec![])].into());
+        let compare = |shards| {
+            comparison(&before, &config(shards, &[1, 2, 3]), String::new(), vec![join.clone()])
+        };
+        let text = compare([1, 1, 1, 1, 3, 3, 2, 2, 2, 3]);
+        for part in ["was join([3])", "1: 7→4, 2: 3→3, 3: 0→3", "shard 9 (2→3) did not need"]
+        {
             assert!(text.contains(part), "{text}");
         }
-        let text = comparison(&before, &config([1, 1, 1, 2, 2, 2, 2, 2, 2, 2], &[1, 2, 3]));
-        assert!(!text.contains("stayed"), "{text}");
+        let text = compare([1, 1, 1, 2, 2, 2, 2, 2, 2, 2]);
+        assert!(!text.contains("did not need"), "{text}");
+    }
+
+    #[test]
+    #[cfg_attr(false, ignore = "in a workspace")]
+    fn a_move_that_removes_a_group_breaks_rule_5() {
+        let list = vec![config([1, 1, 1, 1, 1, 1, 1, 2, 2, 3], &[1, 2, 3]); 2];
+        let moves = [(0, 1), (9, 1)].map(|(shard, gid)| Call::Move { shard, gid });
+        let history = crate::history::in_order(&[&moves[..], &[Call::Leave(vec![3])]].concat());
+        let after = config([1, 1, 1, 1, 1, 1, 1, 2, 2, 1], &[1, 2]);
+        let rule = check_change(&list[1], &after).unwrap_err();
+        let text = comparison(&list[1], &after, rule, next_changes(&list, &history));
+        assert!(text.starts_with("rule 5: "), "{text}");
+        assert!(text.contains("was move_shard(9, 1)\nthe controller has removed"), "{text}");
     }
 }

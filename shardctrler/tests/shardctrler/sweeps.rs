@@ -35,7 +35,7 @@ fn sweep_new_leader_X() {
             |(ends, mut client): (ClerkEnds, Client), servers: &[usize], calls: Vec<Call>| {
                 ends.connect(servers.iter().copied());
                 all_ends.push(ends);
-                ctx.spawn("client", move || {
+                ctx.spawn(format!("client {}", all_ends.len() - 1), move || {
                     calls.into_iter().for_each(|call| client.call(call));
                     client.into_history()
                 })

@@ -85,7 +85,8 @@ fn delete_while(ctx: &Context, make: MakeServer, disturb: impl Fn(&Harness)) {
     ensure!(
         total <= most,
         TooCostly { expected: most, found: total },
-        "snapshots and logs keep too much: {total} > {most} bytes"
+        "snapshots and logs keep too much: all servers together have saved {total} bytes, but the \
+         limit is {most} bytes"
     );
     table.check(&client);
 }

@@ -34,9 +34,9 @@ const VOTE: usize = 8;
 fn check_shards(h: &Harness) {
     let config = h.ctrler().config();
     for g in 0..GROUPS {
-        let leader = h.state(g).expect("every group has a leader");
+        let leader = h.state(g).expect("every group should have a leader");
         for i in 0..servers() {
-            let state = group_server(&h.group(g).node(i).expect("all are alive")).group();
+            let state = group_server(&h.group(g).node(i).expect("all should be alive")).group();
             ensure!(
                 state == leader,
                 Disagreement {
@@ -53,7 +53,7 @@ fn check_shards(h: &Harness) {
                 serves,
                 config.shards[shard] == gid(g),
                 Violation { shard, index: config.num },
-                "shard {shard}: {leader}"
+                "whether shard {shard} is served by {leader}"
             );
         }
     }
@@ -76,7 +76,7 @@ fn restart_without_logs(h: &Harness) {
 #[track_caller]
 fn check_bytes(h: &Harness) {
     for g in 0..GROUPS {
-        let state = h.state(g).expect("every group has a leader").snapshot().len();
+        let state = h.state(g).expect("every group should have a leader").snapshot().len();
         for i in 0..servers() {
             // There are two possible sizes, because a server saves a vote only if it has
             // voted in its term.
@@ -85,7 +85,8 @@ fn check_bytes(h: &Harness) {
             ensure!(
                 expected.contains(&saved),
                 TooCostly { servers: [h.group(g).server_id(i)], expected, found: saved },
-                "S{i} of group {g} saves {saved} bytes, not {expected:?}"
+                "server {i} of group {} saves {saved} bytes, expected one of {expected:?}",
+                gid(g)
             );
         }
     }
@@ -103,9 +104,9 @@ fn check_values(h: &Harness) {
         Shard::Leaving(contents) => bytes(contents),
         Shard::Absent | Shard::Awaited => 0,
     };
-    let states = (0..GROUPS).map(|g| h.state(g).expect("every group has a leader"));
+    let states = (0..GROUPS).map(|g| h.state(g).expect("every group should have a leader"));
     let kept: usize = states.map(|s| s.shards().iter().map(of_shard).sum::<usize>()).sum();
-    ensure_eq!(kept, seen, TooCostly, "bytes of values");
+    ensure_eq!(kept, seen, TooCostly, "the bytes of values that all groups keep");
 }
 
 /// Fails if servers do more than send heartbeats and poll for the next
@@ -125,9 +126,15 @@ fn check_quiet(h: &Harness) {
     ensure!(
         made <= (SECONDS * per_second) as u64,
         TooCostly { found: made },
-        "{made} calls in {SECONDS} s without clients"
+        "{made} calls in {SECONDS} s without clients, but the limit is {}",
+        SECONDS * per_second
     );
-    ensure_eq!(saved(), bytes, TooCostly, "servers still save something");
+    ensure_eq!(
+        saved(),
+        bytes,
+        TooCostly,
+        "the saved bytes of each group after a time without clients"
+    );
 }
 
 #[test]

@@ -228,7 +228,10 @@ impl Harness {
                     ensure!(
                         size <= factor * limit,
                         TooCostly { expected: factor * limit, found: size },
-                        "group {g}: {size} bytes of log, limit {limit}"
+                        "a server of group {} has saved {size} bytes of Raft state, but the limit \
+                         is {} bytes ({factor} times max_raft_state)",
+                        gid(g),
+                        factor * limit
                     );
                 }
                 None => {
@@ -237,7 +240,9 @@ impl Harness {
                         size,
                         0,
                         Violation,
-                        "group {g}: a snapshot of {size} bytes without a limit"
+                        "group {} has taken a snapshot, although max_raft_state is None; its size \
+                         in bytes",
+                        gid(g)
                     );
                 }
             }

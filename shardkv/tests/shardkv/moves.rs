@@ -22,14 +22,20 @@ fn check_served(controller: &CtrlerHarness, table: &Table, served: &[String]) {
     });
     let mut answers = until_quiet(&answers);
     for (i, value) in &answers {
-        ensure_eq!(*value, table.0[*i], WrongResult { key: i }, "get({i})");
+        ensure_eq!(*value, table.0[*i], WrongResult { key: i }, "get(\"{i}\")");
     }
-    ensure_eq!(answers.len(), KEYS / 2, WrongResult, "completions with one of two groups");
+    ensure_eq!(
+        answers.len(),
+        KEYS / 2,
+        WrongResult,
+        "the number of gets that return while the clerks reach only one of two groups"
+    );
     answers.sort_unstable();
     ensure!(
         answers.iter().map(|(i, _)| i.to_string()).eq(served.iter().cloned()),
         WrongResult { expected: served, found: answers },
-        "the gets that completed are not those of the running group's keys {served:?}: {answers:?}"
+        "the clerks reach only the group of the keys {served:?}, but these gets have returned \
+         (key, value): {answers:?}"
     );
 }
 

@@ -47,7 +47,7 @@ fn a_group_that_is_behind_polls_immediately() {
         // the batch, the group would poll again only after 100 ms.
         h.ctrler().join(&[1]);
         let leader = h.group(0).leader().and_then(|leader| h.group(0).node(leader));
-        let leader = leader.expect("group 0 has a leader");
+        let leader = leader.expect("group 0 should have a leader");
         wait_for("the second configuration", ms(60), || {
             let reply =
                 group_server(&leader).install(ShardBatch { num: 2, shards: BTreeMap::new() });
@@ -55,7 +55,8 @@ fn a_group_that_is_behind_polls_immediately() {
             ensure!(
                 there.is_some() || reply == Err(KvError::NotReady),
                 WrongResult { found: reply },
-                "a group replied {reply:?} to a shard of a configuration that it has not entered"
+                "a group replied {reply:?} to a shard of a configuration that it has not entered, \
+                 expected NotReady"
             );
             there
         });
@@ -88,11 +89,12 @@ fn a_receiver_that_is_down_delays_nobody() {
         ensure!(
             late < early + early / 4,
             TooCostly { expected: early + early / 4, found: late },
-            "{late} calls in two seconds, after {early}"
+            "{late} calls in two seconds while a receiver is down, expected fewer than {}",
+            early + early / 4
         );
 
-        let leader = h.group(0).leader().expect("group 0 has a leader");
-        let server = h.group(0).node(leader).expect("the server is alive").watch();
+        let leader = h.group(0).leader().expect("group 0 should have a leader");
+        let server = h.group(0).node(leader).expect("the leader should be alive").watch();
         h.shutdown_server(0, leader);
         wait_for("the end of a killed server", TIMEOUT, || {
             server.iter().all(|part| part.strong_count() == 0).then_some(())
@@ -133,7 +135,8 @@ fn a_clerk_does_not_busy_loop() {
         ensure!(
             with <= without + TRIES * CALLS,
             TooCostly { expected: without + TRIES * CALLS, found: with },
-            "{with} calls a second, {without} without a clerk"
+            "{with} calls a second while a clerk retries, but the limit is {}",
+            without + TRIES * CALLS
         );
         h.start_group(0);
         h.wait_until_settled(TIMEOUT);
@@ -144,7 +147,7 @@ fn a_clerk_does_not_busy_loop() {
         ensure!(
             served.elapsed() < ms(300),
             TooCostly { expected: ms(300), found: served.elapsed() },
-            "the clerk retried only after {:?}",
+            "the clerk retried only after {:?}, expected less than 300ms",
             served.elapsed()
         );
     });

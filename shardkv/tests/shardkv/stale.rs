@@ -40,7 +40,7 @@ fn deposed_leader_X() {
         (0..KEYS).for_each(|key| writer.put(&key.to_string(), "new"));
 
         let read = |(i, reader): (usize, tester::kv::Client<_>)| {
-            ctx.spawn(format!("reader {i}"), move || {
+            ctx.spawn(format!("client {i}"), move || {
                 reader.get(&i.to_string());
                 reader.append(&i.to_string(), "er");
             })
@@ -79,9 +79,9 @@ fn interrupted_handovers_X() {
             h.ctrler().move_shard(shard_of("2"), round % 2);
             saves.wait_for_save(round as u64, ms(500));
             open_links(false);
-            let writer = ctx.spawn("writer", move || writer.put("2", &round.to_string()));
+            let writer = ctx.spawn("client 1", move || writer.put("2", &round.to_string()));
             sleep(ms(300));
-            let reader = ctx.spawn("reader", move || reader.get("2"));
+            let reader = ctx.spawn("client 0", move || reader.get("2"));
             sleep(ms(100));
             open_links(true);
             writer.join();

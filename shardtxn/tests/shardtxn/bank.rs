@@ -68,7 +68,7 @@ impl Bank {
             balances,
             expected,
             WrongResult,
-            "the balances, and what follows from all replies"
+            "the final balances differ from those that the replies to all transfers imply"
         );
     }
 }
@@ -94,7 +94,12 @@ fn balance(read: &Values, account: &str) -> u64 {
 fn check_sum(client: &Client, accounts: &[String]) {
     let balances = balances(client, accounts);
     let sum: u64 = balances.values().sum();
-    ensure_eq!(sum, BALANCE * accounts.len() as u64, WrongResult, "the sum of {balances:?}");
+    ensure_eq!(
+        sum,
+        BALANCE * accounts.len() as u64,
+        WrongResult,
+        "the sum of the balances that multi_get returns, {balances:?}"
+    );
 }
 
 /// Transfers a random amount, and records how the balances change.

@@ -101,7 +101,8 @@ fn put_get_isolation_T() {
                         read.get(&a),
                         read.get(&b),
                         WrongResult { key: a },
-                        "the values of pair {i}"
+                        "multi_get sees only a part of a multi_put that gives {a:?} and {b:?} the \
+                         same value; the value of {a:?}"
                     );
                 }
             }

@@ -77,7 +77,7 @@ fn crash_in_each_step(ctx: &Context, make: MakeServer, g: usize, victims: Victim
     let h = Harness::joined(ctx, saves.watch(make), Net::Reliable, Shape::groups(groups));
     let config = h.config();
     let shard_of = |g| config.shards.iter().position(|&owner| owner == gid(g));
-    let [one, two] = [0, 1].map(|g| shard_of(g).expect("each group has a shard"));
+    let [one, two] = [0, 1].map(|g| shard_of(g).expect("each group should have a shard"));
     let (from, to) = (key(one, "from"), key(two, "to"));
     let client = h.client();
     client.multi_put(&[(&from, "1000"), (&to, "0")]);

@@ -113,7 +113,8 @@ fn flipping_values_X() {
                     ensure!(
                         ones <= 1,
                         WrongResult { found: read },
-                        "multi_get returned {read:?}, which was never the state"
+                        "multi_get returned {read:?}, but at most one key has the value \"1\" at \
+                         any time"
                     );
                 }
             }
@@ -155,7 +156,8 @@ fn single_reads_X() {
                     ensure!(
                         found >= newest,
                         WrongResult { key, expected: newest, found },
-                        "get({key:?}) sees transaction {found}, after a get has seen {newest}"
+                        "get({key:?}) sees transaction {found}, but an earlier get has seen the \
+                         newer transaction {newest}"
                     );
                     newest = found;
                 }
@@ -166,7 +168,12 @@ fn single_reads_X() {
             client.multi_put(&Vec::from_iter(keys.iter().map(|key| (&**key, &*value))));
             for key in &keys {
                 let read = client.make(Call::Get(key.clone()));
-                ensure_eq!(read[key], value, WrongResult { key }, "get({key:?}) after the commit");
+                ensure_eq!(
+                    read[key],
+                    value,
+                    WrongResult { key },
+                    "get({key:?}) after multi_put has returned"
+                );
             }
         }
         watchers.into_iter().for_each(Helper::join);

@@ -164,7 +164,9 @@ impl Harness {
     /// Returns one shard of each group of a system with two groups.
     #[track_caller]
     pub(crate) fn shards_of_two_groups(&self) -> [usize; 2] {
-        self.shards_of_all_groups().try_into().expect("two groups have shards")
+        self.shards_of_all_groups()
+            .try_into()
+            .expect("the controller should give shards to both groups")
     }
 
     /// Starts all servers of a group that are down.

@@ -52,7 +52,7 @@ fn refusals_X() {
                     outcome,
                     Err(expected),
                     WrongResult,
-                    "call {number} of the function `refused`"
+                    "the result of call {number} in the test's function `refused`"
                 );
                 // Another client can use the keys at once.
                 h.client().check(&[(&a, Some("1")), (&b, Some("2")), ("undeclared", None)]);

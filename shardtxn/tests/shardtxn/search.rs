@@ -122,7 +122,7 @@ fn random_search(ctx: &Context, make: MakeServer, servers: usize) {
         ensure!(
             seen.is_empty() || seen == ["X", "Y"],
             WrongResult { expected: ["X", "Y"], found: seen },
-            "the reader has seen {seen:?}"
+            "multi_get during a multi_put returns {seen:?}, expected both values (X and Y) or none"
         );
         h.client().check(&[(&keys[0], Some("X")), (&keys[1], Some("Y"))]);
     });

@@ -27,8 +27,9 @@ fn sweep_transaction_X() {
         let number = Cell::new(1);
         let start = |call: Call| {
             let mut client = h.client();
-            client.record_as(number.replace(number.get() + 1));
-            ctx.spawn("client", move || drop(client.make(call)))
+            let number = number.replace(number.get() + 1);
+            client.record_as(number);
+            ctx.spawn(format!("client {number}"), move || drop(client.make(call)))
         };
         let acts = [
             [Call::Transfer(a.clone(), b.clone(), 1), Call::MultiGet(vec![a.clone(), b.clone()])],

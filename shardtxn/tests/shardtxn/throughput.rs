@@ -121,14 +121,14 @@ fn throughput_grows_with_groups() {
         ensure!(
             one >= 950.0,
             TooCostly { expected: 950, found: one },
-            "one group executes {one} transactions per second, not about 1,000"
+            "one group executes {one} transactions per second, expected at least 950"
         );
         for (groups, least) in [(2, 1.8), (10, 9.0)] {
             let times = throughput(ctx, groups, load) / one;
             ensure!(
                 times >= least,
                 TooCostly { expected: least, found: times },
-                "{groups} groups: {times:.2} times the throughput of one"
+                "{groups} groups: {times:.2} times the throughput of one, expected at least {least}"
             );
         }
     });

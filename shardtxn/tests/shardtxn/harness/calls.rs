@@ -62,7 +62,10 @@ fn transfer(argument: &str, values: &Values) -> Writes {
 /// Returns the number that a value contains.
 pub(crate) fn number(value: &str) -> u64 {
     value.parse().unwrap_or_else(|error| {
-        fail!(WrongResult { found: value }, "{value:?} is not a balance: {error}")
+        fail!(
+            WrongResult { found: value },
+            "an account has the value {value:?}, expected a number: {error}"
+        )
     })
 }
 
@@ -104,7 +107,7 @@ pub(crate) trait Calls {
         let read = self.multi_get(&keys);
         let found: Vec<_> =
             keys.iter().map(|&key| (key, read.get(key).map(String::as_str))).collect();
-        ensure_eq!(found, expected, WrongResult, "multi_get");
+        ensure_eq!(found, expected, WrongResult, "the result of multi_get");
     }
 }
 
@@ -144,7 +147,12 @@ fn execute(clerk: &Clerk, call: &Call) -> Values {
             clerk.call("transfer", &format!("{from} {to} {amount}"), &accounts, &accounts)
         }
     };
-    read.unwrap_or_else(|error| fail!(WrongResult { found: error }, "{call:?}: {error}"))
+    read.unwrap_or_else(|error| {
+        fail!(
+            WrongResult { found: error },
+            "{call:?} must succeed, but has returned an error: {error}"
+        )
+    })
 }
 
 /// Shows values in a log line.

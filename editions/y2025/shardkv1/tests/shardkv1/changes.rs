@@ -34,7 +34,7 @@ fn init_query_5A() {
         let mut first = ShardConfig::default();
         assert!(first.join_balance(&[(GID_1, vec!["xxx".to_owned()])].into()));
         controller.init_config(&first);
-        ensure_eq!(controller.query(), first, WrongResult, "the first configuration");
+        ensure_eq!(controller.query(), first, WrongResult, "query() after init_config");
         assert_eq!((first.num, first.shards[0]), (1, GID_1));
     });
 }
@@ -66,16 +66,12 @@ fn join_basic_5A() {
         let table = Table::put(&client);
         let before = controller.query();
         let gid = h.new_gid();
-        ensure!(
-            controller.join_groups([gid]),
-            NoEffect { waiting: "change_config_to" },
-            "group {gid} has not joined"
-        );
+        controller.join_or_fail([gid]);
         ensure_eq!(
             controller.query().num,
             before.num + 1,
             WrongResult,
-            "the number of the configuration"
+            "the number of the configuration after one join"
         );
         for gid in [GID_1, gid] {
             h.check_shut_down(gid, &table);
@@ -92,11 +88,7 @@ fn delete_basic_5A() {
         let table = Table::put_long(&client, LONG);
         let size = |gid| h.group(gid).snapshot_size();
         let (before, gid) = (size(GID_1), h.new_gid());
-        ensure!(
-            controller.join_groups([gid]),
-            NoEffect { waiting: "change_config_to" },
-            "group {gid} has not joined"
-        );
+        controller.join_or_fail([gid]);
         (0..ROUNDS).for_each(|_| table.check(&client));
         let is_small = || size(GID_1) + size(gid) <= before + MAX_RAFT_STATE;
         (ROUNDS..MAX_ROUNDS).take_while(|_| !is_small()).for_each(|_| table.check(&client));
@@ -105,8 +97,10 @@ fn delete_basic_5A() {
         ensure!(
             is_small(),
             TooCostly { found: [GID_1, gid].map(size), hint },
-            "snapshots of {:?} bytes, {before} before the join",
-            [GID_1, gid].map(size)
+            "after the join, the snapshots of the two groups have {:?} bytes, but the limit for \
+             their sum is {} bytes ({before} before the join, plus {MAX_RAFT_STATE})",
+            [GID_1, gid].map(size),
+            before + MAX_RAFT_STATE
         );
     });
 }
@@ -119,7 +113,12 @@ fn takes_snapshots_X() {
         let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(MAX_RAFT_STATE));
         Table::put_long(&h.client(0), LONG);
         let size = h.group(GID_1).snapshot_size();
-        ensure!(size > 0, TooCostly, "the log is limited, but group {GID_1} has taken no snapshot");
+        ensure!(
+            size > 0,
+            TooCostly,
+            "group {GID_1} has taken no snapshot, although the test has written far more than \
+             max_raft_state ({MAX_RAFT_STATE} bytes)"
+        );
     });
 }
 
@@ -130,11 +129,7 @@ fn join_leave_basic_5A() {
         let (controller, client) = (h.first_controller(), h.client(0));
         let table = Table::put(&client);
         let gid = h.new_gid();
-        ensure!(
-            controller.join_groups([gid]),
-            NoEffect { waiting: "change_config_to" },
-            "group {gid} has not joined"
-        );
+        controller.join_or_fail([gid]);
         h.check_shut_down(GID_1, &table);
         table.check(&client);
 
@@ -142,7 +137,8 @@ fn join_leave_basic_5A() {
         ensure!(
             !controller.query().is_member(GID_1),
             NoEffect { waiting: "change_config_to" },
-            "group {GID_1} has not left"
+            "group {GID_1} has not left: change_config_to has returned, but in the result of \
+             query() the group still has shards"
         );
         h.shut_down(GID_1);
         table.check(&client);
@@ -173,18 +169,10 @@ fn many_join_leave(ctx: &Context, make: MakeServer, net: Net) {
     let (controller, client) = (h.first_controller(), h.client(0));
     let table = Table::put(&client);
     let gids = Vec::from_iter((0..GROUPS).map(|_| h.new_gid()));
-    ensure!(
-        controller.join_groups(gids.iter().copied()),
-        NoEffect { waiting: "change_config_to" },
-        "a group has not joined"
-    );
+    controller.join_or_fail(gids.iter().copied());
     h.check_shut_down(gids[0], &table);
     table.check(&client);
-    ensure!(
-        controller.leave_groups(gids),
-        NoEffect { waiting: "change_config_to" },
-        "a group has not left"
-    );
+    controller.leave_or_fail(gids);
     table.check(&client);
 }
 
@@ -195,11 +183,7 @@ fn shutdown_5A() {
         let (controller, client) = (h.first_controller(), h.client(0));
         let table = Table::put(&client);
         let gids = [h.new_gid(), h.new_gid()];
-        ensure!(
-            controller.join_groups(gids),
-            NoEffect { waiting: "change_config_to" },
-            "a group has not joined"
-        );
+        controller.join_or_fail(gids);
         h.check_shut_down(gids[0], &table);
         table.check(&client);
         let all = [GID_1, gids[0], gids[1]];

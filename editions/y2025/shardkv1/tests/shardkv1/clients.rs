@@ -3,7 +3,7 @@
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::versioned::Writers;
-use tester::{Context, Net, ensure};
+use tester::{Context, Net};
 
 use crate::harness::{GROUPS, Harness, MakeServer, reference};
 
@@ -15,16 +15,8 @@ fn concurrent_clerks(ctx: &Context, make: MakeServer, clerks: usize, net: Net) {
     let (controller, begin) = (h.first_controller(), Instant::now());
     let writers = Writers::start(h.clerks(), clerks, vec!["k0".to_owned()]);
     let gids = Vec::from_iter((0..GROUPS).map(|_| h.new_gid()));
-    ensure!(
-        controller.join_groups(gids.iter().copied()),
-        NoEffect { waiting: "change_config_to" },
-        "a group has not joined"
-    );
-    ensure!(
-        controller.leave_groups(gids),
-        NoEffect { waiting: "change_config_to" },
-        "a group has not left"
-    );
+    controller.join_or_fail(gids.iter().copied());
+    controller.leave_or_fail(gids);
     sleep(RUNNING_TIME.saturating_sub(begin.elapsed()));
     writers.stop();
 }

@@ -9,7 +9,7 @@ use crate::harness::Gid;
 /// numbers of shards differ by at most one.
 #[track_caller]
 fn check(config: &ShardConfig, gids: &[Gid]) {
-    assert!(config.groups.keys().eq(gids), "groups {gids:?}: {config:?}");
+    assert!(config.groups.keys().eq(gids), "expected the groups {gids:?}, found {config:?}");
     let count = |gid: &Gid| config.shards.iter().filter(|owner| *owner == gid).count();
     let counts = Vec::from_iter(gids.iter().map(count));
     if let (Some(min), Some(max)) = (counts.iter().min(), counts.iter().max()) {
@@ -22,7 +22,7 @@ fn check(config: &ShardConfig, gids: &[Gid]) {
 #[track_caller]
 fn join(config: &mut ShardConfig, gid: Gid, servers: &[&str]) {
     let servers = servers.iter().map(|&name| name.to_owned()).collect();
-    assert!(config.join_balance(&[(gid, servers)].into()), "group {gid} joins {config:?}");
+    assert!(config.join_balance(&[(gid, servers)].into()), "group {gid} cannot join {config:?}");
 }
 
 #[test]

@@ -35,14 +35,22 @@ fn check_waits(h: &Harness, down: Gid, change: impl FnOnce(&Controller) -> bool 
         done_tx.send(change(&controller))
     });
     let early = done.recv_timeout(TIMEOUT);
-    ensure!(early.is_err(), Violation, "the change is complete, although group {down} is down");
+    ensure!(
+        early.is_err(),
+        Violation,
+        "change_config_to has returned while group {down} is down, but must wait for this group"
+    );
     h.start(down);
     let is_done = done.recv_timeout(TIMEOUT);
-    ensure_eq!(
-        is_done,
-        Ok(true),
-        NoProgress { waiting: "a change" },
-        "group {down} is up again, but the change is not complete"
+    ensure!(
+        is_done == Ok(true),
+        NoProgress { waiting: "a change", expected: Ok::<_, ()>(true), found: is_done },
+        "group {down} is up again, but the change is not complete within {TIMEOUT:?}: {}",
+        if is_done.is_ok() {
+            "query() does not show it"
+        } else {
+            "the controller has not returned"
+        }
     );
     changing.join().expect("the test has received the result");
 }
@@ -59,7 +67,7 @@ fn join_leave_5B() {
             controller.query().num,
             before.num + 1,
             WrongResult,
-            "the number of the configuration"
+            "the number of the configuration after one join"
         );
         check_waits(&h, gid, |controller| controller.leave_groups([GID_1]));
         table.check(&client);
@@ -122,25 +130,23 @@ fn replace_controller(h: &Harness, comes_back: bool) -> Arc<Controller> {
     ensure!(
         now.num > before.num,
         NoEffect { index: now.num, waiting: "init_controller" },
-        "the change is not complete: {before:?}, {now:?}"
+        "the change is not complete after init_controller of the next controller: expected a \
+         number above {}, found {now:?}",
+        before.num
     );
     match step {
         Step::Join(gid) => {
             ensure!(
                 now.is_member(gid),
                 NoEffect { index: now.num, waiting: "init_controller" },
-                "group {gid} has not joined: {now:?}"
+                "group {gid} has not joined after init_controller of the next controller: {now:?}"
             );
-            ensure!(
-                second.leave_groups([gid]),
-                NoEffect { waiting: "change_config_to" },
-                "group {gid} has not left"
-            );
+            second.leave_or_fail([gid]);
         }
         Step::Leave(gid) => ensure!(
             !now.is_member(gid),
             NoEffect { index: now.num, waiting: "init_controller" },
-            "group {gid} has not left: {now:?}"
+            "group {gid} has not left after init_controller of the next controller: {now:?}"
         ),
     }
     if comes_back {
@@ -240,7 +246,7 @@ fn concurrent(ctx: &Context, make: MakeServer, net: Net) {
     let begin = Instant::now();
     let change = |i| {
         let world = h.world();
-        h.context().spawn(format!("controller {i}"), move || {
+        h.context().spawn(format!("administrator {i}"), move || {
             while begin.elapsed() < ms(2000) {
                 let (gid, controller) = (world.new_gid(), world.controller());
                 controller.init();
@@ -279,7 +285,7 @@ fn partition_controller_join_5C() {
         ensure!(
             second.query().is_member(gid),
             NoEffect { waiting: "init_controller" },
-            "group {gid} has not joined"
+            "group {gid} has not joined after init_controller of the next controller"
         );
         first.connect(true);
         joining.join();

@@ -73,7 +73,7 @@ fn servers() -> usize {
 
 /// Returns the start of the names of a group's servers.
 fn prefix(gid: Gid) -> String {
-    format!("server-{gid}-")
+    if gid == STORE { "config-store-".to_owned() } else { format!("server-{gid}-") }
 }
 
 /// Returns the group of a server.
@@ -231,7 +231,7 @@ impl Harness {
         let controller = h.controller();
         h.start_group(GID_1);
         let mut first = ShardConfig::default();
-        assert!(first.join_balance(&[(GID_1, names(GID_1))].into()), "group {GID_1} joins");
+        assert!(first.join_balance(&[(GID_1, names(GID_1))].into()), "group {GID_1} cannot join");
         controller.init_config(&first);
         h.first = Some(controller);
         h
@@ -274,7 +274,8 @@ impl Harness {
         ensure!(
             early < table::KEYS,
             Violation { found: early },
-            "{early} completions while group {gid} is down"
+            "all {early} gets have returned while group {gid} is down, but those for its shards \
+             must wait"
         );
         self.start(gid);
         readers.into_iter().for_each(Helper::join);

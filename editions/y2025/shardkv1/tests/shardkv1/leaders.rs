@@ -62,7 +62,7 @@ fn certain_results_X() {
         let mut first = ShardConfig::default();
         assert!(
             first.join_balance(&[(GID_1, names(GID_1)[..1].to_vec())].into()),
-            "the group joins"
+            "the group cannot join"
         );
         h.controller().init_config(&first);
         check_certain_results(&h.group(GID_1), &h.client(0));

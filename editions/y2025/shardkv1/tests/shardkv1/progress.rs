@@ -17,11 +17,7 @@ fn progress_shutdown_5A() {
         let (controller, client) = (h.first_controller(), h.client(0));
         let table = Table::put(&client);
         let gids = [(); 4].map(|()| h.new_gid());
-        ensure!(
-            controller.join_groups(gids),
-            NoEffect { waiting: "change_config_to" },
-            "a group has not joined"
-        );
+        controller.join_or_fail(gids);
         let (down, up) = gids.split_at(2);
         down.iter().for_each(|&gid| h.shut_down(gid));
 
@@ -32,7 +28,7 @@ fn progress_shutdown_5A() {
         ensure!(
             taken < ms(2000),
             TooCostly { expected: ms(2000), found: taken },
-            "{read} gets have taken {taken:?} while other groups are down"
+            "{read} gets have taken {taken:?} while other groups are down, expected less than 2s"
         );
     });
 }
@@ -45,11 +41,7 @@ fn progress_join_5A() {
         let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
         let (controller, client) = (h.first_controller(), h.client(0));
         let table = Table::put(&client);
-        ensure!(
-            controller.join_groups([(); 4].map(|()| h.new_gid())),
-            NoEffect { waiting: "change_config_to" },
-            "a group has not joined"
-        );
+        controller.join_or_fail([(); 4].map(|()| h.new_gid()));
 
         // The course's test skips a gid here.
         let (_, gid) = (h.new_gid(), h.new_gid());
@@ -65,16 +57,8 @@ fn progress_join_5A() {
         let stopped = Arc::clone(&stop);
         let changes = ctx.spawn("controller", move || {
             while !stopped.load(Relaxed) {
-                ensure!(
-                    controller.join_groups([gid]),
-                    NoEffect { waiting: "change_config_to" },
-                    "group {gid} has not joined"
-                );
-                ensure!(
-                    controller.leave_groups([gid]),
-                    NoEffect { waiting: "change_config_to" },
-                    "group {gid} has not left"
-                );
+                controller.join_or_fail([gid]);
+                controller.leave_or_fail([gid]);
             }
         });
         // The test counts the gets, so the simulator must not delay them.
@@ -90,7 +74,8 @@ fn progress_join_5A() {
         ensure!(
             taken < ms(8000) && count >= 100,
             TooCostly { found: (count, taken) },
-            "{count} gets in {taken:?} while shards move"
+            "{count} gets in {taken:?} while other shards move, expected at least 100 in less \
+             than 8s"
         );
         stop.store(true, Relaxed);
         changes.join();
@@ -105,11 +90,7 @@ fn exact_shards_X() {
         let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
         let (controller, client) = (h.controller(), h.client(0));
         let table = Table::put(&client);
-        ensure!(
-            controller.join_groups([h.new_gid(), h.new_gid()]),
-            NoEffect { waiting: "change_config_to" },
-            "a group has not joined"
-        );
+        controller.join_or_fail([h.new_gid(), h.new_gid()]);
         let config = controller.query();
         for &down in config.groups.keys() {
             let served = table.count(|key| config.shards[key2shard(key)] != down);
@@ -117,7 +98,7 @@ fn exact_shards_X() {
                 h.check_shut_down(down, &table),
                 served,
                 WrongResult,
-                "keys while group {down} is down"
+                "the number of gets that return while group {down} is down"
             );
         }
     });

@@ -34,7 +34,7 @@ fn invalid_configurations_change_nothing() {
                 controller.ctrler().change_config_to(&config),
                 Err(error),
                 WrongResult { index: config.num },
-                "{config:?}"
+                "the result of change_config_to({config:?})"
             );
             ensure_eq!(
                 controller.query(),
@@ -60,7 +60,7 @@ fn an_absent_group_disturbs_no_client() {
         let joining = ctx.spawn("controller", move || first.join(gid));
         labrt::thread::sleep(ms(5000));
         table.check(&client);
-        ensure_eq!(second.query(), before, WrongResult, "the configuration");
+        ensure_eq!(second.query(), before, WrongResult, "query() while the new group is down");
         join_or_leave(&mut next, GID_1 + 7);
         let refused = second.ctrler().change_config_to(&next);
         ensure_eq!(

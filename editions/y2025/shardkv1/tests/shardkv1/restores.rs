@@ -73,8 +73,9 @@ fn each_step(h: &Harness, restore: Restore, other: Gid) {
     for key in keys.clone() {
         let Some(stopped) = controller.take().and_then(Stopped::pass_store) else { break };
         controller = restore.after(&h.group(stopped.callee()), || stopped.finish_visit());
-        let writer = h.client(writers.len() + 1);
-        writers.push(h.context().spawn("writer", move || {
+        let number = writers.len() + 1;
+        let writer = h.client(number);
+        writers.push(h.context().spawn(format!("client {number}"), move || {
             writer.check(&key, "old", 1);
             // Nobody else writes, so the put takes effect, even if its result is `Maybe`.
             _ = writer.put(&key, "new", 1);

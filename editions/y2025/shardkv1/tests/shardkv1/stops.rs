@@ -5,7 +5,7 @@
 
 use labrt::time::Duration;
 use shardkv1::shardcfg::key2shard;
-use tester::{Context, Net, ensure, ensure_eq, wait_for};
+use tester::{Context, Net, ensure_eq, wait_for};
 
 use crate::harness::{
     Controller, Gid, Harness, Load, MakeServer, Stopped, Table, join_or_leave, ms, reference,
@@ -41,7 +41,7 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
                     controller.query(),
                     next,
                     WrongResult { index: next.num },
-                    "the controller has made the change"
+                    "the change is not complete: query() after change_config_to has returned"
                 );
                 break;
             }
@@ -96,7 +96,8 @@ fn come_back_X() {
                     controller.query(),
                     next,
                     WrongResult { index: next.num },
-                    "no other controller makes changes"
+                    "the change is not complete: query() after the next controller's \
+                     change_config_to has returned"
                 );
             }
             let before = controller.query();
@@ -104,8 +105,8 @@ fn come_back_X() {
             ensure_eq!(
                 controller.query(),
                 before,
-                WrongResult { index: before.num, hint: "a controller may repeat an old change" },
-                "query() after an old controller resumed"
+                WrongResult { index: before.num },
+                "an old controller has resumed, and has changed the result of query()"
             );
         });
     });
@@ -121,7 +122,7 @@ fn departed_group_X() {
         let client = h.client(0);
         let table = Table::put(&client);
         let gid = h.new_gid();
-        ensure!(h.controller().join_groups([gid]), NoEffect, "group {gid} has not joined");
+        h.controller().join_or_fail([gid]);
         let mut old = Vec::new();
         for visits in 0..VISITS {
             for _direction in 0..2 {
@@ -133,9 +134,9 @@ fn departed_group_X() {
                 ctx.set_limit(ctx.elapsed() + ROUND);
             }
         }
-        ensure!(h.controller().leave_groups([gid]), NoEffect, "group {gid} has not left");
+        h.controller().leave_or_fail([gid]);
         let last = h.controller().query();
-        ctx.hint(format!(
+        ctx.hint_if_stuck(format!(
             "group {gid} has left and is switched off; a controller that gets no reply must check \
              whether another one has completed its change"
         ));
@@ -146,7 +147,12 @@ fn departed_group_X() {
                 resumed.is_finished().then_some(())
             });
         }
-        ensure_eq!(h.controller().query(), last, WrongResult, "the last configuration must stay");
+        ensure_eq!(
+            h.controller().query(),
+            last,
+            WrongResult,
+            "old controllers have resumed, and have changed the result of query()"
+        );
         table.check(&client);
     });
 }

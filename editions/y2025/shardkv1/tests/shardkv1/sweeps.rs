@@ -38,14 +38,14 @@ fn move_shard(
     h: &Harness,
     scene: &Scene<'_>,
     gid: Gid,
-    [first, second]: [Client<KvClerk>; 2],
+    [(one, first), (two, second)]: [(usize, Client<KvClerk>); 2],
 ) -> [Helper<()>; 3] {
     let calls = move || (0..3).for_each(|_| first.read_or_write(KEY, &randstring(4)));
-    let during = h.context().spawn("client", calls);
+    let during = h.context().spawn(format!("client {one}"), calls);
     let world = h.world();
     let change = h.context().spawn("controller", move || _ = give_shard(&world, gid));
     scene.wait_until("the controller has made its change", PATIENCE, || change.is_finished());
-    let after = h.context().spawn("client", move || {
+    let after = h.context().spawn(format!("client {two}"), move || {
         // If this put is rejected, the first client has written. The history has the results.
         let version = second.get(KEY).map_or(0, |(_, version)| version);
         _ = second.put(KEY, &randstring(4), version);
@@ -71,7 +71,7 @@ fn sweep_handover_X() {
         h.start_group(gid);
         let checker = h.client(0);
         checker.create(KEY, "first");
-        let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|number| h.client(number)));
+        let [early, late] = [[1, 2], [3, 4]].map(|numbers| numbers.map(|i| (i, h.client(i))));
         let walk =
             Walk::new(ctx).without(Class::Doubles).over(h.clerks().cluster(), Crashes::Never);
         let walk = walk.over(h.group(GID_1), Crashes::Restart).over(h.group(gid), Crashes::Restart);

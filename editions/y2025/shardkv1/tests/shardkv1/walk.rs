@@ -130,9 +130,8 @@ fn twins_X() {
             ensure!(
                 proposed.contains(&new),
                 WrongResult { index: new.num, expected: proposed, found: new },
-                "configuration {} is neither of the changes\n  found   {new:?}\n  \
-                 changes {proposed:?}",
-                new.num
+                "two controllers have proposed a change, but query() returns neither\n  \
+                 found    {new:?}\n  proposed {proposed:?}"
             );
         }
         load.stop();
@@ -147,16 +146,8 @@ fn sizes_X() {
         let h = Harness::with_group_1(ctx, reference(), Net::Reliable, Some(20_000));
         let bulk = Bulk::write(h.clerks(), |key| key2shard(key) == 0);
         let (controller, gid) = (h.controller(), h.new_gid());
-        ensure!(
-            controller.join_groups([gid]),
-            NoEffect { waiting: "change_config_to" },
-            "group {gid} has not joined"
-        );
-        ensure!(
-            controller.leave_groups([GID_1]),
-            NoEffect { waiting: "change_config_to" },
-            "group {GID_1} has not left"
-        );
+        controller.join_or_fail([gid]);
+        controller.leave_or_fail([GID_1]);
         h.shut_down(gid);
         h.start(gid);
         bulk.check(h.clerks());

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrt::sync::peek_at;
 use labrt::thread::{self, Process};
 use shardkv1::shardcfg::ShardConfig;
-use tester::{Helper, Links, Node, trace_call};
+use tester::{Helper, Links, Node, ensure, trace_call};
 
 use super::breakpoint::Breakpoint;
 use super::ctrler::{Ctrler, controller};
@@ -22,7 +22,7 @@ pub(crate) fn join_or_leave(config: &mut ShardConfig, gid: Gid) {
         true => config.leave_balance(&[gid]),
         false => config.join_balance(&[(gid, names(gid))].into()),
     };
-    assert!(is_changed, "group {gid} can join or leave: {config:?}");
+    assert!(is_changed, "group {gid} can neither join nor leave {config:?}");
 }
 
 fn newest_group(config: &ShardConfig) -> Gid {
@@ -92,9 +92,11 @@ impl Controller {
     /// Explains a failure if two controllers have let different groups join under one number.
     fn explain_rivals(&self, config: &ShardConfig) {
         let group = newest_group(config);
-        let mut evidence = format!("{} called its new group {group}", self.name);
+        let mut evidence =
+            format!("one has group {group}, and its controller has sent requests to this group");
         if let Some(put) = self.breakpoint.puts.with(|puts| puts.acted_on.take()) {
-            evidence += &format!(" after its {put} was rejected on a retry, which means Maybe");
+            evidence +=
+                &format!("\n    this controller went on although its {put} had the result Maybe");
         }
         self.world.carried_out.with(|all| {
             for (rival, other) in all.iter().filter(|(_, other)| other.num == config.num) {
@@ -116,7 +118,8 @@ impl Controller {
     #[track_caller]
     pub(crate) fn join(&self, gid: Gid) {
         let mut config = self.query();
-        assert!(config.join_balance(&[(gid, names(gid))].into()), "group {gid} is already there");
+        let is_new = config.join_balance(&[(gid, names(gid))].into());
+        assert!(is_new, "group {gid} is about to join, but query() already has it: {config:?}");
         self.change_to(&config);
     }
 
@@ -124,7 +127,8 @@ impl Controller {
     #[track_caller]
     pub(crate) fn leave(&self, gid: Gid) {
         let mut config = self.query();
-        assert!(config.leave_balance(&[gid]), "group {gid} is not there");
+        let was_there = config.leave_balance(&[gid]);
+        assert!(was_there, "group {gid} is about to leave, but query() lacks it: {config:?}");
         self.change_to(&config);
     }
 
@@ -156,6 +160,32 @@ impl Controller {
             }
             is_done
         })
+    }
+
+    /// Like [`join_groups`](Self::join_groups), but fails the test if a group does not join.
+    #[track_caller]
+    pub(crate) fn join_or_fail(&self, gids: impl IntoIterator<Item = Gid>) {
+        for gid in gids {
+            ensure!(
+                self.join_groups([gid]),
+                NoEffect { waiting: "change_config_to" },
+                "group {gid} has not joined: change_config_to has returned, but in the result of \
+                 query() the group has no shard"
+            );
+        }
+    }
+
+    /// Like [`leave_groups`](Self::leave_groups), but fails the test if a group does not leave.
+    #[track_caller]
+    pub(crate) fn leave_or_fail(&self, gids: impl IntoIterator<Item = Gid>) {
+        for gid in gids {
+            ensure!(
+                self.leave_groups([gid]),
+                NoEffect { waiting: "change_config_to" },
+                "group {gid} has not left: change_config_to has returned, but in the result of \
+                 query() the group still has shards"
+            );
+        }
     }
 
     /// The controller itself, for calls whose result matters.
