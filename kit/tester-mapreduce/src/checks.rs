@@ -21,6 +21,9 @@ const PROCESS_TIMEOUT: Duration = Duration::from_secs(45);
 /// The time limit of a job, from rule 12 of the handbook.
 pub const WITH_FAULTS: Duration = Duration::from_secs(180);
 
+/// When the time limit of a job begins, for reports.
+const JOB_START: &str = "the start of the job";
+
 /// The check that has failed. A report cites only rules that can explain it.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Check {
@@ -50,7 +53,9 @@ impl Job<'_> {
         let mut threads = Vec::new();
         for program in [&self.coordinator].into_iter().chain(&self.workers) {
             let who = if program.who == Who::Coordinator { "the coordinator" } else { "a worker" };
-            threads.extend(program.threads().iter().map(|text| format!("{who} {text}")));
+            threads.extend(
+                program.threads().iter().map(|text| (program.who, format!("{who} {text}"))),
+            );
         }
         self.machine.outputs();
         self.failure.with(|failure| *failure = (Some(check), threads));
@@ -72,25 +77,28 @@ impl Job<'_> {
         let is_first_job = size().is_none();
         let mut first_size = None;
         let mut begin = Instant::now();
+        let mut since = JOB_START;
         while !self.coordinator.has_ended() {
             if !is_calm() {
                 begin = Instant::now();
+                since = "the end of the random faults";
             }
             if is_first_job && first_size.is_none() && size().is_some() {
                 self.machine.record_output_read();
                 first_size = size();
             }
-            self.poll_once(begin, limit, "the job");
+            self.poll_once(begin, limit, "the job", since);
         }
         self.wait_for_late_steps();
         if first_size.is_some() && first_size != size() {
             let finding =
                 finding!(Violation { key: "mr-out-0", expected: first_size, found: size() });
-            self.fail(
-                Check::Changed,
-                finding,
-                "the size of mr-out-0 changed after the file had appeared".into(),
+            let [first, last] = [first_size, size()]
+                .map(|size| size.map_or("no file".to_owned(), |bytes| format!("{bytes} bytes")));
+            let message = format!(
+                "the size of mr-out-0 changed after the file had appeared: from {first} to {last}"
             );
+            self.fail(Check::Changed, finding, message);
         }
         if let Some(outputs) = self.machine.at_done.get() {
             let when = "when `done` returned true";
@@ -108,7 +116,7 @@ impl Job<'_> {
             if has_ended {
                 break;
             }
-            self.poll_once(begin, limit, "a worker");
+            self.poll_once(begin, limit, "a worker", since);
         }
     }
 
@@ -118,7 +126,7 @@ impl Job<'_> {
         let limit = if self.is_crash_test() { 2 * WITH_FAULTS } else { WITH_FAULTS };
         let begin = Instant::now();
         while !self.coordinator.has_ended() {
-            self.poll_once(begin, limit, "the job");
+            self.poll_once(begin, limit, "the job", JOB_START);
         }
         self.machine.record_output_read();
         self.wait_for_late_steps();
@@ -128,7 +136,7 @@ impl Job<'_> {
         let must_end = self.plan.app.name() == "early_exit";
         let begin = Instant::now();
         while !self.have_workers_ended() && (must_end || begin.elapsed() < PROCESS_TIMEOUT / 2) {
-            self.poll_once(begin, PROCESS_TIMEOUT, "a worker");
+            self.poll_once(begin, PROCESS_TIMEOUT, "a worker", "the end of the coordinator");
         }
         self.check_unchanged(&lines, "the coordinator");
         lines
@@ -155,7 +163,13 @@ impl Job<'_> {
                 && !matches!(ending, Ending::Crashed(_))
                 && outputs.lines.as_deref() != Ok(lines)
             {
-                let message = "the outputs were not final when a worker ended".to_owned();
+                let found = match &outputs.lines {
+                    Ok(then) => difference(("then:", then), ("final:", lines)).map(|it| it.1),
+                    Err(error) => Some(error.clone()),
+                };
+                let found = found.unwrap_or_default();
+                let message =
+                    format!("the outputs were not final when {} ended; {found}", worker.who);
                 self.fail(Check::EarlyEnd(worker.who), finding!(Violation), message);
             }
         }
@@ -182,16 +196,22 @@ impl Job<'_> {
     fn check_status(&self, program: &Program) {
         if let Some((ending, _)) = program.ending().filter(|(ending, _)| ending.is_failure()) {
             let finding = finding!(Crashed { found: ending });
-            self.fail(Check::Status(program.who), finding, format!("{} {ending}", program.who));
+            let expected = match program.who {
+                Who::Coordinator => "must exit with status 0",
+                _ => "must not fail before the job is done",
+            };
+            let message = format!("{} {ending}, but it {expected}", program.who);
+            self.fail(Check::Status(program.who), finding, message);
         }
     }
 
-    fn poll_once(&mut self, begin: Instant, limit: Duration, waiting: &str) {
+    fn poll_once(&mut self, begin: Instant, limit: Duration, waiting: &str, since: &str) {
         if begin.elapsed() > limit {
             if !self.coordinator.has_ended() {
                 self.check_early_failures(None);
             }
-            let message = format!("{waiting} still runs after {limit:?}");
+            let message =
+                format!("{waiting} still runs, but must end within {limit:?} after {since}");
             self.fail(Check::NoEnd, finding!(NoProgress { waiting }), message);
         }
         self.supervise_workers();

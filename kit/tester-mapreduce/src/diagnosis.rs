@@ -9,6 +9,8 @@
 mod app_calls;
 mod files;
 mod progress;
+#[cfg(test)]
+mod tests;
 
 use crate::checks::Check;
 use crate::journal::{Step, Who};

@@ -116,7 +116,7 @@ impl Env for SimulatedEnv {
     fn exit(&self, _status: i32) -> ! {
         // Outside a simulated process, only this thread exits, which is enough for the reference.
         let Some(worker) = Program::current() else { thread::exit() };
-        worker.crash("in its task");
+        worker.crash("while it ran a task");
         thread::crash()
     }
 

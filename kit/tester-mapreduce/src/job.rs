@@ -55,7 +55,7 @@ pub struct Job<'a> {
     /// A message triggers the next call of `done` early.
     pub(crate) poll_done: Sender<()>,
     /// The failed check, and where the threads were blocked at that time.
-    pub(crate) failure: Arc<Shared<(Option<Check>, Vec<String>)>>,
+    pub(crate) failure: Arc<Shared<(Option<Check>, Vec<report::BlockedThread>)>>,
 }
 
 impl<'a> Job<'a> {

@@ -33,7 +33,7 @@ impl Outputs {
             }
             (None, Some(first)) => Err(format!(
                 "mr-out-{first} does not exist; these outputs do: {}",
-                ranges(&existing)
+                output_names(&existing)
             )),
             (None, None) => read_lines(folder, &expected),
         };
@@ -70,14 +70,28 @@ fn read_lines(folder: &Path, names: &[String]) -> Result<Vec<String>, String> {
 
 /// Formats sorted numbers as in `0-3, 7`.
 pub fn ranges(numbers: &[usize]) -> String {
+    format_ranges(numbers, "", "-")
+}
+
+/// Formats the outputs with these sorted numbers as in `mr-out-0 to mr-out-3, mr-out-7`.
+pub fn output_names(numbers: &[usize]) -> String {
+    format_ranges(numbers, "mr-out-", " to ")
+}
+
+fn format_ranges(numbers: &[usize], prefix: &str, to: &str) -> String {
     let mut parts = Vec::new();
     for range in numbers.chunk_by(|one, next| one + 1 == *next) {
         match range {
-            [first, .., last] => parts.push(format!("{first}-{last}")),
-            _ => parts.push(range[0].to_string()),
+            [first, .., last] => parts.push(format!("{prefix}{first}{to}{prefix}{last}")),
+            _ => parts.push(format!("{prefix}{}", range[0])),
         }
     }
     parts.join(", ")
+}
+
+/// Formats a count as in `1 file` and `2 files`.
+pub(crate) fn counted(count: usize, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 /// Returns the sorted lines of the `count` outputs in a folder, or the error of [`Outputs`].
@@ -136,7 +150,7 @@ pub fn difference(
     for (label, lines) in [found, expected] {
         let line = lines.get(same).map_or("no such line".to_owned(), |line| format!("{line:?}"));
         let line = printing::without_middle(&line, 100);
-        text += &format!("\n  {label:9} {line} (of {} lines)", lines.len());
+        text += &format!("\n  {label:9} {line} (this output has {})", counted(lines.len(), "line"));
     }
     Some((finding!(WrongResult { expected: expected.1.get(same), found: found.1.get(same) }), text))
 }
@@ -152,7 +166,7 @@ mod tests {
             |name: &str, text| fs::write(folder.path().join(name), text).expect("there is room");
         write("mr-out-0", "b 1\n");
         let error = read_outputs(folder.path(), 2).expect_err("an output is missing");
-        assert_eq!(error, "mr-out-1 does not exist; these outputs do: 0");
+        assert_eq!(error, "mr-out-1 does not exist; these outputs do: mr-out-0");
         write("mr-out-1", "a 2\n");
         write("mr-0-0", "z");
         assert_eq!(read_outputs(folder.path(), 2), Ok(vec!["a 2".into(), "b 1".into()]));

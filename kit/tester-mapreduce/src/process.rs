@@ -176,8 +176,9 @@ impl thread::Program for Program {
     fn stalls(&self, stop: &Stop, time: Duration) {
         let file = printing::with_slashes(stop.site.file());
         if is_under_test(&file) {
-            let when = if stop.is_unlock { "after it released the lock of" } else { "before" };
-            let place = format!("{when} {file}:{}", stop.site.line());
+            let when =
+                if stop.is_unlock { "after it released the lock of" } else { "before it ran" };
+            let place = format!("just {when} {file}:{}", stop.site.line());
             self.note(What::Stalls(time.as_secs_f64(), place));
         }
     }

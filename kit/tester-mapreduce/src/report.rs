@@ -11,8 +11,8 @@ use tester::programs::{Account, shorten};
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
-use crate::journal::{Call, Ending, Journal, LATE_CALL_SECS, Step, What, Who};
-use crate::outputs::ranges;
+use crate::journal::{self, Call, Ending, Journal, LATE_CALL_SECS, Step, What, Who};
+use crate::outputs::{counted, output_names, ranges};
 use crate::plan::FileMode;
 use crate::process::Machine;
 use crate::rule;
@@ -28,18 +28,25 @@ const LINE_CHARS: usize = 45;
 const MESSAGE_CHARS: usize = 70;
 const STATE_CHARS: usize = 220;
 
+/// A worker is polling for a task if it got this many replies in the last `POLLING_SECS`.
+const POLLING_CALLS: usize = 3;
+const POLLING_SECS: f64 = 10.0;
+
+/// A process, and a line that says where one of its threads is blocked.
+pub(crate) type BlockedThread = (Who, String);
+
 /// Builds a job's failure report. `threads` describes where its threads are blocked.
 pub(crate) fn build(
     context: &Context,
     journal: &Journal,
     check: Option<&Check>,
-    threads: &[String],
+    threads: &[BlockedThread],
     machine: &Machine,
 ) -> Account {
     let tasks = Tasks::new(journal);
     let error = tasks.diagnose(check);
     let view = ReportView::new(&tasks, error.as_ref());
-    let mut lines = view.format_stalls();
+    let mut lines = view.format_stalls(machine.stalls.with(|stalls| stalls.is_some()));
     lines.extend(view.format_attempts());
     lines.extend(view.format_steps());
     if view.is_hang || check.is_none() && error.is_none() {
@@ -48,7 +55,9 @@ pub(crate) fn build(
     lines.extend(view.printed_lines());
     lines.extend(view.format_outcome());
     if view.is_hang {
-        lines.extend(BTreeSet::from_iter(threads).into_iter().take(SHOWN_LINES).cloned());
+        // A worker that polls sleeps between its calls, which does not explain the hang.
+        let stuck = threads.iter().filter(|(who, _)| !view.is_polling(*who)).map(|(_, line)| line);
+        lines.extend(BTreeSet::from_iter(stuck).into_iter().take(SHOWN_LINES).cloned());
     }
     if !are_watched() {
         lines.push("the tests cannot watch files on this platform, so this report has none".into());
@@ -76,6 +85,10 @@ pub(crate) fn build(
         }
         report.place = error.blamed_step.and_then(|step| journal.steps[step].line());
         report.fact = error.text.lines().map(short).collect();
+        // The text of an `expect`, such as "the file is complete", would read as another fact.
+        if let Some(panic) = journal.panic().filter(|_| check.is_none()) {
+            report.fact.push(format!("{} panicked with this message:", journal.steps[panic].who));
+        }
     }
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
     let worker = view.actors.iter().find(|who| matches!(who, Who::Worker(_)));
@@ -116,12 +129,25 @@ impl<'a> ReportView<'a> {
         ReportView { tasks, steps, is_hang, attempts, actors }
     }
 
+    /// Returns whether a worker still calls the coordinator, apart from heartbeats.
+    fn is_polling(&self, who: Who) -> bool {
+        let since = journal::now() - POLLING_SECS;
+        let recent = self.steps.iter().filter(|step| step.who == who && step.at > since);
+        let is_poll = |call: &&Call| call.reply.is_some() && !self.tasks.is_heartbeat(call);
+        recent.filter_map(Step::call).filter(is_poll).count() >= POLLING_CALLS
+    }
+
     /// Formats the stall of a coordinator's thread that most likely explains the failure.
     ///
     /// This is the latest stall during which a worker reported a task or the job ended, and the
     /// lines show these events too. For example, `done` returns true while the thread that renames
     /// an output is stalled. Without such a stall, the lines show one just before the failure.
-    fn format_stalls(&self) -> Vec<String> {
+    fn format_stalls(&self, is_race_test: bool) -> Vec<String> {
+        let title = if is_race_test {
+            "to find a race, the test paused one thread while the others went on:"
+        } else {
+            "the test paused a random thread, which may be unrelated to the failure:"
+        };
         let mut recent = Vec::new();
         for (index, stall) in self.steps.iter().enumerate().rev() {
             let (Who::Coordinator, What::Stalls(time, _)) = (stall.who, &stall.what) else {
@@ -134,10 +160,7 @@ impl<'a> ReportView<'a> {
                 during.filter(|&it| self.is_completion(it)).take(2).map(|it| self.step_text(it)),
             );
             if lines.len() > 1 {
-                return with_title(
-                    "a stall by the test, and what other threads did meanwhile:",
-                    lines,
-                );
+                return with_title(title, lines);
             }
             if recent.is_empty()
                 && self.steps.last().is_some_and(|last| last.at < until + LATE_CALL_SECS)
@@ -145,7 +168,7 @@ impl<'a> ReportView<'a> {
                 recent = lines;
             }
         }
-        with_title("a stall by the test:", recent)
+        with_title(title, recent)
     }
 
     /// Returns whether a step is a report, a duplicate of one, or the end of the job.
@@ -166,16 +189,18 @@ impl<'a> ReportView<'a> {
         };
         let finished = tasks.maps().filter(is_finished).count();
         let mut line = format!(
-            "this job began at {:.3}, and had finished {finished} of {} map tasks",
+            "this job began at {:.3}; before the error, it finished {finished} of {} map tasks",
             tasks.journal.begin,
             tasks.maps().count()
         );
         if finished == tasks.maps().count() {
-            let with_keys = tasks.reduces().filter(|task| !tasks.keys(*task).is_empty()).count();
-            line += &format!(
-                " and {} of {with_keys} reduce tasks with keys",
-                tasks.reduces().filter(is_finished).count()
-            );
+            let (empty, seen): (Vec<_>, Vec<_>) =
+                tasks.reduces().partition(|task| tasks.keys(*task).is_empty());
+            let finished = seen.iter().copied().filter(is_finished).count();
+            line += &format!(" and {finished} of {} reduce tasks", seen.len());
+            if !empty.is_empty() {
+                line += &format!(" (not counting {} for which Map emitted no key)", empty.len());
+            }
         }
         let mut lines = vec![line];
         let mut shown = self.attempts.clone();
@@ -200,14 +225,14 @@ impl<'a> ReportView<'a> {
 
     fn attempt_row(&self, attempt: &Attempt<'_>) -> String {
         let steps = self.tasks.steps;
-        let end = self.tasks.journal.end_of(attempt.worker);
-        let outcome = match (attempt.report.and_then(|report| steps[report].call()), end) {
-            (Some(call), _) => format!("called {}", call.method),
-            (None, Some((_, Ending::Crashed(_)))) => "crashed".to_owned(),
-            (None, Some(_)) => "ended".to_owned(),
-            (None, None) => "no report has arrived".to_owned(),
+        let end = self.tasks.journal.end_of(attempt.worker).map(|(step, _)| step);
+        let until = attempt.report.or(attempt.lost_report).or(end);
+        let outcome = match until.map(|step| &steps[step].what) {
+            Some(What::Call(call)) => format!("called {}", call.method),
+            Some(What::Ends(Ending::Crashed(_))) => "crashed".to_owned(),
+            Some(what) => what.to_string(),
+            None => "no report has arrived".to_owned(),
         };
-        let until = attempt.report.or(end.map(|(step, _)| step));
         let until = until.map(|step| format!("{:.3}", steps[step].at)).unwrap_or_default();
         let number = attempt.worker.number();
         let from = steps[attempt.start].at;
@@ -284,7 +309,7 @@ impl<'a> ReportView<'a> {
             What::Call(call) => self.format_call(index, call),
             What::State(_) => {
                 format!(
-                    "had changed between two calls: {}",
+                    "had changed its state by this time, while no handler ran: {}",
                     self.state_diff(index).unwrap_or_default()
                 )
             }
@@ -302,14 +327,14 @@ impl<'a> ReportView<'a> {
         let reply = match &call.reply {
             None => "no reply".to_owned(),
             Some((at, reply)) if at - arrived > LATE_CALL_SECS => {
-                format!("({}) at {at:.3}", brief(reply))
+                format!("({}); the reply came at {at:.3}", brief(reply))
             }
             Some((_, reply)) => format!("({})", brief(reply)),
         };
         let text = format!("called {}({}) ⇒ {reply}", call.method, brief(&call.argument));
         let earlier = Vec::from_iter(self.steps[..index].iter().filter_map(Step::call));
         if earlier.iter().any(|other| other.sent == call.sent && other.argument == call.argument) {
-            return format!("{text}; a duplicate of its call of {:.3}", call.sent);
+            return format!("{text}; a duplicate of the call that it sent at {:.3}", call.sent);
         }
         if arrived - call.sent > LATE_CALL_SECS {
             return format!("{text}; sent at {:.3}", call.sent);
@@ -358,8 +383,12 @@ impl<'a> ReportView<'a> {
                 _ => {}
             }
         }
-        let outputs =
-            if journal.outputs.is_empty() { "none".to_owned() } else { ranges(&journal.outputs) };
+        let outputs = if journal.outputs.is_empty() {
+            "none".to_owned()
+        } else {
+            output_names(&journal.outputs)
+        };
+        let times = counted(not_done, "time");
         let ending = |who| match journal.end_of(who) {
             None => "still running".to_owned(),
             Some((_, Ending::Crashed(_))) => "crashed by the test".to_owned(),
@@ -376,7 +405,7 @@ impl<'a> ReportView<'a> {
             actors += &format!("; worker{plural} {} {ending}", ranges(&numbers));
         }
         [
-            format!("in the end: outputs {outputs}; `done` returned {not_done} × false{then}"),
+            format!("outputs in the end: {outputs}; `done` returned false {times}{then}"),
             format!("  {actors}"),
         ]
     }

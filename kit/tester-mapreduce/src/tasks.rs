@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::file_ops::are_watched;
 use crate::journal::{Call, Journal, Step, What, Who};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -22,14 +23,24 @@ pub(crate) struct Attempt<'a> {
     /// The worker's first RPC after computing. If it is lost, only a retry of its method counts.
     pub(crate) report: Option<usize>,
     lost_rpc: Option<&'a str>,
+    /// The step at which the worker first got `None` from a call after computing.
+    pub(crate) lost_report: Option<usize>,
     /// The keys for which it has called Reduce.
     pub(crate) keys: BTreeSet<&'a str>,
 }
 
 impl Attempt<'_> {
     fn new(task: Task, worker: Who, start: usize) -> Self {
-        let keys = BTreeSet::new();
-        Attempt { task, worker, start, computed_at: None, report: None, lost_rpc: None, keys }
+        Attempt {
+            task,
+            worker,
+            start,
+            computed_at: None,
+            report: None,
+            lost_rpc: None,
+            lost_report: None,
+            keys: BTreeSet::new(),
+        }
     }
 }
 
@@ -41,6 +52,8 @@ pub(crate) struct Tasks<'a> {
     pub(crate) map_output: BTreeMap<&'a str, Vec<&'a str>>,
     /// Whether all Map calls for an input emitted the same pairs, and no combiner has run.
     pub(crate) are_values_known: bool,
+    /// Whether the journal has the file operations.
+    pub(crate) are_files_known: bool,
     /// The method and the argument of each call that a worker has made while it computed.
     heartbeats: BTreeSet<(&'a str, &'a str)>,
 }
@@ -53,6 +66,7 @@ impl<'a> Tasks<'a> {
             attempts: Vec::new(),
             map_output: BTreeMap::new(),
             are_values_known: !journal.has_combined,
+            are_files_known: are_watched(),
             heartbeats: heartbeats(&journal.steps),
         };
         let mut pairs_of_inputs = BTreeMap::new();
@@ -97,12 +111,14 @@ impl<'a> Tasks<'a> {
                 attempt.keys.insert(key);
                 attempt.computed_at = None;
                 attempt.report = None;
+                attempt.lost_report = None;
             }
             What::Mapped(..) | What::Reduced(_) => attempt.computed_at = Some(step.at),
             _ if attempt.report.is_some() => {}
             _ if attempt.computed_at.is_none_or(|computed_at| at < computed_at) => {}
             What::Unanswered(method) if self.heartbeats.iter().all(|(beat, _)| beat != method) => {
                 attempt.lost_rpc.get_or_insert(method);
+                attempt.lost_report.get_or_insert(index);
             }
             What::Call(call) if !self.heartbeats.contains(&(&call.method, &call.argument)) => {
                 attempt.report =

@@ -42,19 +42,28 @@ pub(crate) fn has_parallel_maps(output: &[String]) -> Verdict {
     }
     let has_two = output.iter().any(|line| line.starts_with("parallel-") && line.contains(" 2"));
     let finding = finding!(Violation { found: output, timed: true });
-    (!has_two).then(|| (finding, format!("no two maps ran in parallel: {output:?}")))
+    let expected = "a line `parallel-ID` must have a 2, the number of workers that were in Map";
+    (!has_two).then(|| (finding, format!("no two maps ran in parallel: {expected}: {output:?}")))
 }
 
 pub(crate) fn has_parallel_reduces(output: &[String]) -> Verdict {
     let two = |line: &&String| matches!(line.as_bytes(), [b'a'..=b'z', b' ', b'2']);
     let count = output.iter().filter(two).count();
     let finding = finding!(Violation { expected: 2, found: count, timed: true });
-    (count < 2).then(|| (finding, format!("too few reduces ran in parallel: {output:?}")))
+    (count < 2).then(|| {
+        let message = format!(
+            "too few reduces ran in parallel: expected at least 2 keys whose Reduce saw both \
+             workers in Reduce, but found {count}: {output:?}"
+        );
+        (finding, message)
+    })
 }
 
 pub(crate) fn has_one_map_per_input(output: &[String]) -> Verdict {
     let finding = finding!(WrongResult { expected: ["a 8"], found: output, timed: true });
-    let message = format!("the output counts the calls of Map for 8 inputs, and is {output:?}");
+    let message = format!(
+        "the output counts the calls of Map for 8 inputs: expected [\"a 8\"], but found {output:?}"
+    );
     (output != ["a 8"]).then_some((finding, message))
 }
 

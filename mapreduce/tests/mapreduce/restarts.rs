@@ -137,7 +137,11 @@ pub(crate) fn next_job_is_right(context: &Context, old_workers: OldWorkers) -> V
     };
     let old_ones = end(workers);
     end(mine);
-    ensure!(has_ended, NoProgress { waiting: "the second job" }, "the next job does not end");
+    ensure!(
+        has_ended,
+        NoProgress { waiting: "the second job" },
+        "the test killed a job and started the next one, which has not ended within {LIMIT:?}"
+    );
     second.end_within(LIMIT).assert_success("mrcoordinator");
     let output = output.unwrap_or_else(|error| {
         fail!(WrongResult { found: error }, "when the next coordinator ended: {error}")

@@ -2,6 +2,7 @@
 
 use super::{Diagnosis, closest_by_prefix};
 use crate::journal::What;
+use crate::outputs::counted;
 use crate::rule;
 use crate::tasks::{Task, Tasks};
 
@@ -52,8 +53,8 @@ impl Tasks<'_> {
                 return Some(called(rest).rule(rule::ANY_STRINGS).hint_only());
             }
             if values.len() != emitted.len() {
-                let rest =
-                    format!(" with {} values, but Map has emitted {}", values.len(), emitted.len());
+                let count = counted(values.len(), "value");
+                let rest = format!(" with {count}, but Map has emitted {}", emitted.len());
                 return Some(self.explain_value_count(called(rest), key));
             }
         }

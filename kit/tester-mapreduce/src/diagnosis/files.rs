@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::{Diagnosis, closest_by_prefix};
-use crate::file_ops::are_watched;
 use crate::journal::{Step, Verb, What, Who};
-use crate::outputs::ranges;
+use crate::outputs::{counted, output_names};
 use crate::rule::{self, Rule};
 use crate::tasks::{Task, Tasks};
 
@@ -47,7 +46,9 @@ impl Tasks<'_> {
                         opening.is_closed |= self.steps[opening.step].who == step.who;
                     }
                 }
-                Verb::Reads(bytes) if are_watched() && self.input_index(&file.name).is_none() => {
+                Verb::Reads(bytes)
+                    if self.are_files_known && self.input_index(&file.name).is_none() =>
+                {
                     if let Some(error) = self.check_read(index, &file.name, *bytes, openings) {
                         return Some(error);
                     }
@@ -110,22 +111,23 @@ impl Tasks<'_> {
 
     /// Lists the files that these steps have read, and those that they have not found.
     pub(super) fn describe_reads(&self, steps: &[usize]) -> String {
-        if !are_watched() {
+        if !self.are_files_known {
             return "the tests cannot see here which files it read".to_owned();
         }
         let mut files = Vec::new();
         for step in steps {
             match self.steps[*step].file() {
                 Some((Verb::Reads(_), file)) => files.push(file.name.clone()),
-                Some((Verb::Misses, file)) => files.push(format!("did not find {}", file.name)),
+                Some((Verb::Misses, file)) => files.push(format!("{} (not found)", file.name)),
                 _ => {}
             }
         }
         let list = printing::without_middle(&story::plain(&files.join(", ")), 80);
         format!(
-            "finished map tasks: {}; files that it tried to read: {} ({list})",
-            self.maps().count(),
-            files.len()
+            "the job has {}, and this worker tried to read {}{}{list}",
+            counted(self.maps().count(), "map task"),
+            counted(files.len(), "file"),
+            if files.is_empty() { "" } else { ": " }
         )
     }
 
@@ -192,9 +194,7 @@ impl Tasks<'_> {
             let Some((Verb::Removes, removed)) = step.file() else { continue };
             let misses = |it: &Step| matches!(it.file(), Some((Verb::Misses, file)) if file.name == removed.name);
             if let Some(miss) = self.journal.next(removal, misses).filter(|miss| *miss < end) {
-                let reads =
-                    self.describe_reads(&self.steps_between_rpcs(self.steps[miss].who, miss));
-                let action = format!("began another attempt, whose input was gone;\n{reads}");
+                let action = format!("did not find {}", removed.name);
                 return Some(self.blame(
                     self.actor_error(miss, &action).task(task?),
                     removal,
@@ -250,8 +250,7 @@ impl Tasks<'_> {
             return Some(self.blame(lacks("").task(task), step, rule::COMPLETE_AT_DONE));
         }
         let Some(attempt) = self.attempts_of(task).rfind(|attempt| attempt.report.is_some()) else {
-            let rest =
-                format!(";\nMap has emitted no key for the missing outputs: {}", ranges(outputs));
+            let rest = format!(";\nMap has emitted no key for {}", output_names(outputs));
             return Some(lacks(&rest).rule(rule::ALL_OUTPUTS));
         };
         let error = lacks(&format!(", although {} had computed it", attempt.worker)).task(task);

@@ -19,7 +19,9 @@ impl Tasks<'_> {
         };
         let began = format!("{} began it at {:.3}", attempt.worker, self.steps[attempt.start].at);
         match self.journal.end_of(attempt.worker).filter(|(end, _)| *end < step) {
-            Some((end, ending)) => format!("{began}, and at {:.3} it {ending}", self.steps[end].at),
+            Some((end, ending)) => {
+                format!("{began}; at {:.3}, {} {ending}", self.steps[end].at, attempt.worker)
+            }
             None => format!("{began}, and no report of it had arrived"),
         }
     }
@@ -184,7 +186,8 @@ impl Tasks<'_> {
             let last = self.attempts.iter().max_by_key(|attempt| attempt.report)?;
             let at = self.steps[last.report?].at;
             let text = format!(
-                "each task with keys was finished by {at:.3}, but `done` has not returned true"
+                "by {at:.3}, workers had reported all map tasks, and each reduce task that gets a \
+                 key,\nbut `done` has not returned true"
             );
             return Some(error(text).task(last.task));
         };

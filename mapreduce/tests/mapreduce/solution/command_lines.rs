@@ -65,7 +65,9 @@ fn a_socket_in_use_is_reported() {
         assert_eq!(ended.status.code(), Some(1));
         // The first coordinator still works.
         place.worker("wc").end_within(SOON);
-        assert!(first.has_ended() || first.end_within(SOON).status.success());
+        if !first.has_ended() {
+            first.end_within(SOON).assert_success("mrcoordinator");
+        }
     });
 }
 

@@ -79,10 +79,8 @@ fn simulated_false_reports() {
         run(ctx, &simulated, "wc");
         liar.join();
         let status = simulated.ledger.lock().status();
-        assert!(
-            status.failures_total >= answered.load(Relaxed),
-            "the status counts each false report"
-        );
+        let (counted, sent) = (status.failures_total, answered.load(Relaxed));
+        assert!(counted >= sent, "the status counts {counted} failures after {sent} false reports");
     });
 }
 
