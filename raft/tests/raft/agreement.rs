@@ -37,7 +37,11 @@ fn basic_agree_of(ctx: &Context, make: MakeRaft, servers: usize) {
     let h = Harness::new(ctx, make, servers, Net::Reliable);
     for index in 1..=3 {
         if h.n_committed(index).0 > 0 {
-            fail!(Violation { index }, "some have committed before Start()");
+            fail!(
+                Violation { index },
+                "some have committed before Start()\n\
+                 a server has applied index {index}, but the test has submitted no command for it"
+            );
         }
         let got = h.one(index as i64 * 100, servers, false);
         if got != index {
@@ -74,10 +78,12 @@ fn rpc_bytes_2B() {
 
         let got = h.cluster().total_bytes() - bytes0;
         let expected = servers as u64 * sent;
-        if got > expected + 50_000 {
+        let limit = expected + 50_000;
+        if got > limit {
             fail!(
                 TooCostly { expected, found: got },
-                "too many RPC bytes; got {got}, expected {expected}"
+                "too many RPC bytes; got {got}, expected {expected}\n\
+                 the limit is {limit} bytes, for commands with {sent} bytes in total"
             );
         }
     });
@@ -105,13 +111,13 @@ fn follower_failure_2B() {
         match h.submit(leader2, &Proposal::Int(104)) {
             None => fail!(
                 NoProgress { waiting: "a leader that takes a command" },
-                "leader rejected Start()"
+                "leader rejected Start()\nS{leader2} has just led, so it must accept a command"
             ),
             Some((4, _)) => {}
             Some((index, _)) => {
                 fail!(
                     WrongResult { expected: 4, found: index, timed: true },
-                    "expected index 4, got {index}"
+                    "expected index 4, got {index} from `start` for the fourth command"
                 )
             }
         }
@@ -183,13 +189,13 @@ fn fail_no_agree_2B() {
         match h.submit(leader, &Proposal::Int(20)) {
             None => fail!(
                 NoProgress { servers: [leader], waiting: "a leader that takes a command" },
-                "leader rejected Start()"
+                "leader rejected Start()\nS{leader} has just led, so it must accept a command"
             ),
             Some((2, _)) => {}
             Some((index, _)) => {
                 fail!(
                     WrongResult { expected: 2, found: index, timed: true },
-                    "expected index 2, got {index}"
+                    "expected index 2, got {index} from `start` for the second command"
                 )
             }
         }
@@ -205,13 +211,13 @@ fn fail_no_agree_2B() {
         match h.submit(leader2, &Proposal::Int(30)) {
             None => fail!(
                 NoProgress { servers: [leader2], waiting: "a leader that takes a command" },
-                "leader2 rejected Start()"
+                "leader2 rejected Start()\nS{leader2} has just led, so it must accept a command"
             ),
             Some((2..=3, _)) => {}
             Some((index, _)) => {
                 fail!(
                     WrongResult { expected: 2..=3, found: index, timed: true },
-                    "unexpected index {index}"
+                    "unexpected index {index} from `start`; expected 2 or 3"
                 )
             }
         }
@@ -234,7 +240,10 @@ pub(crate) fn concurrent_starts(ctx: &Context, make: MakeRaft) {
             return;
         }
     }
-    fail!(NoProgress { waiting: "a stable term" }, "term changed too often");
+    fail!(
+        NoProgress { waiting: "a stable term" },
+        "term changed too often: in each of {ATTEMPTS} attempts, although nothing failed"
+    );
 }
 
 /// Five threads submit commands to the leader at the same time. Returns false
@@ -262,14 +271,20 @@ fn concurrent_starts_in_one_term(ctx: &Context, h: &Harness) -> bool {
         };
         match Proposal::int(&command) {
             Some(value) => commands.push(value),
-            None => fail!(WrongResult { found: command }, "value {} is not an int", show(&command)),
+            None => fail!(
+                WrongResult { found: command },
+                "value {} is not an int\nthe servers have applied it at index {index}, but the \
+                 test has submitted no such command",
+                show(&command)
+            ),
         }
     }
     for expected in 100..105 {
         if !commands.contains(&expected) {
             fail!(
                 WrongResult { expected, found: commands, timed: true },
-                "cmd {expected} missing in {commands:?}"
+                "cmd {expected} missing in {commands:?}\n\
+                 the indexes that `start` has returned must have the commands 100 to 104"
             );
         }
     }
@@ -378,7 +393,7 @@ fn count_2B() {
         if !(1..=30).contains(&total1) {
             fail!(
                 TooCostly { found: total1 },
-                "too many or few RPCs ({total1}) to elect initial leader"
+                "too many or few RPCs ({total1}) to elect initial leader; expected 1 to 30"
             );
         }
 
@@ -393,13 +408,20 @@ fn count_2B() {
             }
         }
         let Some(total2) = settled else {
-            fail!(NoProgress { waiting: "a stable term" }, "term changed too often")
+            fail!(
+                NoProgress { waiting: "a stable term" },
+                "term changed too often: in each of {ATTEMPTS} attempts, although nothing failed"
+            )
         };
 
         sleep(RAFT_ELECTION_TIMEOUT);
         let idle = rpcs() - total2;
-        if idle > 3 * 20 {
-            fail!(TooCostly { found: idle }, "too many RPCs ({idle}) for 1 second of idleness");
+        let limit = 3 * 20;
+        if idle > limit {
+            fail!(
+                TooCostly { found: idle },
+                "too many RPCs ({idle}) for 1 second of idleness; the limit is {limit}"
+            );
         }
     });
 }
@@ -422,7 +444,11 @@ fn count_in_one_term(h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
             return None;
         }
         if index != start + i {
-            fail!(WrongResult { timed: true }, "Start() failed");
+            fail!(
+                WrongResult { timed: true },
+                "Start() failed: expected index {}, got {index}",
+                start + i
+            );
         }
     }
     for (index, expected) in (start + 1..=start + ENTRIES).zip(commands) {
@@ -442,8 +468,12 @@ fn count_in_one_term(h: &Harness, rpcs: &impl Fn() -> u64) -> Option<u64> {
         return None;
     }
     let used = total2 - total1;
-    if used > (ENTRIES + 1 + 3) * 3 {
-        fail!(TooCostly { found: used }, "too many RPCs ({used}) for {ENTRIES} entries");
+    let limit = (ENTRIES + 1 + 3) * 3;
+    if used > limit {
+        fail!(
+            TooCostly { found: used },
+            "too many RPCs ({used}) for {ENTRIES} entries; the limit is {limit}"
+        );
     }
     Some(total2)
 }

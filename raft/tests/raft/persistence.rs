@@ -337,10 +337,19 @@ fn check_churn(h: &Harness, seen: &[i64]) {
         };
         match Proposal::int(&command) {
             Some(value) => committed.insert(value),
-            None => fail!(WrongResult { found: command }, "not an int: {}", show(&command)),
+            None => fail!(
+                WrongResult { found: command },
+                "not an int: {}\nthe servers have applied it at index {index}, but the test has \
+                 submitted no such command",
+                show(&command)
+            ),
         };
     }
     if let Some(value) = seen.iter().find(|value| !committed.contains(value)) {
-        fail!(WrongResult { expected: value }, "didn't find a value: {value}");
+        fail!(
+            WrongResult { expected: value },
+            "didn't find a value: {value}\n\
+             a server had applied this command, but it is not among the {last} commands at the end"
+        );
     }
 }

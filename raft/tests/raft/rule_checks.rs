@@ -4,6 +4,7 @@
 //! leader, the snapshot as `INDEX@TERM`, the terms of the log, and the commit index. Each step is a
 //! call with a reply. `restart` comes before the view that a server has after a crash, and `locked`
 //! before one that nobody can read. In a step with `failing`, the machine fails after the save.
+//! `gets3` says that the request has the entry at index 3.
 
 use std::sync::Arc;
 
@@ -58,7 +59,8 @@ fn play(ctx: &Context, script: &str) {
         Node(Arc::new(Scripted(Mutex::new(view.lock().clone()), setup.persister)))
     };
     let cluster = Cluster::new(ctx, 3, Net::Reliable, make);
-    cluster.check_rules(rules::all(3), |node| node.0.view());
+    let command = |(index, _): (u64, u64)| Some(format!("gets{index}").into_bytes());
+    cluster.check_rules(rules::all(3, Box::new(command)), |node| node.0.view());
     let clerk = cluster.clerk_ends();
     clerk.connect(0..3);
     for step in script.split("; ") {
@@ -87,6 +89,9 @@ macro_rules! script {
             assert_eq!(output.passed(), texts.is_empty(), "{}", output.stderr);
             assert!(!output.stderr.contains("impossible"), "{}", output.stderr);
             output.assert_contains(texts);
+            let is_hint_expected = texts.iter().any(|text| text.contains("hint: perhaps"));
+            let has_hint = output.stderr.contains("hint: perhaps S");
+            assert_eq!(has_hint, is_hint_expected, "{}", output.stderr);
         }
     };
 }
@@ -105,7 +110,7 @@ script!(a_second_vote: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1 v2" => "S1 breaks ru
 script!(a_vote_taken_back: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1; S1 T1 v2" => "takes back", "after   term=1 vote=none");
 script!(a_vote_of_an_old_term: "S0 T1 v0; S1 T2; S1 T2 v0" => "S1 breaks rule 5 of");
 script!(a_vote_for_an_older_log: FIRST, "S2 T2 v2; S1 T2 v2 [1,1]" => "S1 breaks rule 7 of");
-script!(an_earlier_vote_counts: "S0 T1 v0; S1 T1 v0; S0 T2 v0; S0 T2 v0 L" => "only the votes of S0");
+script!(an_earlier_vote_counts: "S0 T1 v0; S1 T1 v0; S0 T2 v0; S0 T2 v0 L" => "nobody except S0 has voted");
 script!(a_vote_is_lost: "S0 T1 v0; S1 T1 v0; S1 restart T1" => "S1 breaks rule 1 of book/src/labs/raft-2c");
 script!(an_entry_is_lost: FIRST, "S1 restart T1 v0 [1]" => "confirmed entry 2 of term 1");
 script!(a_leader_removes: FIRST, "S0 T1 v0 L [1]" => "entry 2 of term 1 while it leads");
@@ -125,7 +130,12 @@ script!(a_voter_stays_behind: "S0 T1 v0; S1 T0 v0; S0 T1 v0 L" => "S1 breaks rul
 script!(a_second_vote_stays_behind: "S0 T1 v0; S1 T1 v0; S2 T2 v2; S1 T1 v2" => "S1 breaks rule 4 of");
 script!(a_follower_stays_behind: FIRST, "S2 T0 [1]" => "S2 breaks rule 4 of");
 script!(a_vote_is_not_stored: "S0 T1 v0; S1 T1; S0 T1 v0 L" => "S0 breaks rule 3 of", "hint: perhaps S1 breaks rule 2 of");
-script!(an_entry_is_not_stored: FIRST, "S0 T1 v0 L [1,1,1]; S1 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 breaks rule 5 of", "hint: perhaps S1 breaks rule 14 of");
+script!(an_entry_is_not_stored: FIRST, "S0 T1 v0 L [1,1,1]; S1 gets3 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 breaks rule 5 of", "hint: perhaps S1 breaks rule 14 of");
+script!(a_heartbeat_confirms_no_entry: FIRST, "S0 T1 v0 L [1,1,1]; S1 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 breaks rule 5 of");
+script!(a_rejection_confirms_no_entry: FIRST, "S0 T1 v0 L [1,1,1]; S2 gets3 T1; S0 T1 v0 L [1,1,1] c3" => "S0 breaks rule 5 of");
+script!(a_rival_grants_no_vote: "S0 T1 v0; S1 T1 v1; S0 T1 v0 L" => "S0 breaks rule 3 of");
+script!(an_earlier_leader_is_accepted: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, "S1 T2 v1 L [1,1,2]; S1 T2 v1 [1,1,1]" => "S1 breaks rule 5 of book/src/labs/raft-2a");
+script!(a_locked_view_hides_a_wrong_commit: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3", SECOND, THIRD => "S1 breaks rule 8 of");
 script!(committed_entries_are_cut_off: FIRST, "S0 T1 v0 L [1,1] c2; S1 T1 v0 [1,1] c2; S1 T1 v0 [1] c2" => "S1 breaks rule 3 of book/src/labs/raft-2b");
 script!(a_view_lacks_its_snapshot: FIRST, "S0 T1 v0 L [1,1] c2; S0 T1 v0 L c2" => "hint: the view itself may be wrong");
 script!(a_follower_commits_beyond_its_log: FIRST, "S0 T1 v0 L [1,1] c2; S2 T1 c2" => "S2 breaks rule 6 of");

@@ -31,7 +31,9 @@ fn agrees_on_a_slow_network_X() {
         if committed < started as usize / 2 {
             fail!(
                 NoProgress { expected: started, found: committed },
-                "all servers have {committed} of {started} entries after 30 s of load"
+                "all servers have applied {committed} of {started} entries after 30 s of load; \
+                 expected at least {}",
+                started / 2
             );
         }
         h.one(2, servers, true);

@@ -111,7 +111,11 @@ pub(crate) fn snap_common(ctx: &Context, make: MakeRaft, fault: Fault, net: Net,
 pub(crate) fn check_log_size(h: &Harness) {
     let size = h.cluster().log_size();
     if size >= MAX_LOG_SIZE {
-        fail!(TooCostly { found: size }, "Log size too large: {size} bytes");
+        fail!(
+            TooCostly { found: size },
+            "Log size too large: {size} bytes\n\
+             without its snapshot, a server must save less than {MAX_LOG_SIZE} bytes"
+        );
     }
 }
 
@@ -151,7 +155,8 @@ pub(crate) fn snapshot_all_crash(ctx: &Context, make: MakeRaft, net: Net, editio
         if index2 < index1 + 1 {
             fail!(
                 Violation { expected: index1, found: index2 },
-                "index decreased from {index1} to {index2}"
+                "index decreased from {index1} to {index2}\n\
+                 after all servers have restarted, a new command must get an index above {index1}"
             );
         }
     }

@@ -56,7 +56,7 @@ fn append_terms_X() {
     test_cases("Test: each order of terms in a reply to AppendEntries", cases(), |ctx, case| {
         ctx.checks_rules("raft-2a:1,4,6 raft-2c:1,2");
         let play = receiver_lacks_a_command(ctx);
-        play.send(SENDER, "lacking", &[RECEIVER]);
+        play.send(SENDER, "example", &[RECEIVER]);
         check_reply(ctx, &play, "AppendEntries", case);
     });
 }
@@ -75,8 +75,8 @@ fn snapshot_terms_X() {
 fn receiver_lacks_a_command(ctx: &Context) -> Play {
     let play = Play::servers(ctx, 3);
     play.elect(SENDER, &[RECEIVER, THIRD]);
-    play.start(SENDER, "lacking");
-    play.replicate_until(SENDER, &[THIRD], "lacking");
+    play.start(SENDER, "example");
+    play.replicate_until(SENDER, &[THIRD], "example");
     play
 }
 

@@ -50,7 +50,7 @@ fn assert_trimmed(h: &Harness, saved: &Saved, incs: u64, due: usize) {
         ensure!(
             size <= most,
             TooCostly { servers: [server], expected: most, found: size },
-            "S{server}: {size} bytes of log, of which {waiting} are not executed yet"
+            "S{server}: {size} bytes of log, {waiting} of them not executed; the limit is {most}"
         );
         let most = match labrt::clock() {
             Clock::Virtual => due + MAX_RAFT_STATE,
@@ -59,7 +59,7 @@ fn assert_trimmed(h: &Harness, saved: &Saved, incs: u64, due: usize) {
         ensure!(
             size < most,
             TooCostly { servers: [server], expected: most, found: size },
-            "S{server}: {size} bytes of log"
+            "S{server}: {size} bytes of log; expected less than {most}"
         );
     }
 }
@@ -88,7 +88,8 @@ fn a_large_state_is_written_less_often() {
         ensure!(
             longest > 3 * MAX_RAFT_STATE,
             TooCostly { found: longest },
-            "written too often, at {longest} bytes of log"
+            "the longest log has {longest} bytes; with a large snapshot, expected more than {}",
+            3 * MAX_RAFT_STATE
         );
         ensure!(
             h.cluster().snapshot_size() > 80_000,

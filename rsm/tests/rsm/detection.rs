@@ -18,7 +18,7 @@ caught!(
     leader_partition,
     broken(Mistake::RepliesEarly),
     SEEDS,
-    "a submission in the minority has returned Some(2)"
+    "returned Ok(2), but it must not succeed without a majority"
 );
 caught!(
     blocks_callers,

@@ -1,8 +1,11 @@
 //! Leaders that are cut off from the other servers.
 
+use std::sync::Arc;
+
 use labrt::thread::sleep;
-use labrt::time::Duration;
-use tester::{Context, ensure, fail};
+use labrt::time::{Duration, peek};
+use tester::for_suites::Shared;
+use tester::{Context, fail};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -59,17 +62,18 @@ fn cut_off_leader(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>
     sleep(ms(10));
     let count = h.inc_among(&majority);
     let early = decs.within(SECOND);
-    if let Some(reply) = early.iter().find(|reply| reply.is_some()) {
+    if let Some(reply @ Some(value)) = early.iter().find(|reply| reply.is_some()) {
         fail!(
             Violation { servers: [leader], found: reply },
-            "a submission in the minority has returned {reply:?}"
+            "`submit` on S{leader} returned Ok({value}), but it must not succeed without a majority"
         );
     }
     if CALLERS - early.len() < waiting {
         let rejected = early.len();
         fail!(
             Violation { servers: [leader], found: rejected },
-            "{rejected} of {CALLERS} callers in the minority have not waited"
+            "{rejected} of {CALLERS} callers in the minority have not waited\n`submit` on \
+             S{leader} returned NotLeader during the partition; at least {waiting} must wait"
         );
     }
 
@@ -78,7 +82,8 @@ fn cut_off_leader(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>
     if let Some(reply) = decs.all(SECOND).into_iter().flatten().next() {
         fail!(
             Violation { servers: [leader], found: reply },
-            "a submission in the minority has completed with {reply}"
+            "`submit` on S{leader} returned Ok({reply}) after the partition, but no majority has \
+             received its operation; expected NotLeader"
         );
     }
     h.check_count(count, SERVERS);
@@ -107,16 +112,28 @@ fn outage_X() {
         let leader = h.leader();
         h.cluster().disconnect(leader);
         let old = h.server(leader);
-        let mut caller = Callers::spawn(ctx, 1, move || old.submit(Op::Dec));
+        let (start, end) = (peek(), Arc::new(Shared::new(Duration::ZERO)));
+        let returned = Arc::clone(&end);
+        let mut caller = Callers::spawn(ctx, 1, move || {
+            let reply = old.submit(Op::Dec);
+            returned.with(|time| *time = peek());
+            reply
+        });
         let count = h.inc();
         tester::wait_out_outage(ctx);
         let hint = "the operation may yet be committed, so its caller must wait without a timeout";
         // Some Rafts step down without a majority, which is a reason to reject the caller.
-        ensure!(
-            caller.within(SECOND).is_empty() || !h.server(leader).is_leader(),
-            Violation { servers: [leader], hint },
-            "`submit` has returned, although S{leader} is cut off and still leads"
-        );
+        if let Some(reply) = caller.within(SECOND).pop()
+            && h.server(leader).is_leader()
+        {
+            let reply = reply.map_or("NotLeader".to_owned(), |value| format!("Ok({value})"));
+            fail!(
+                Violation { servers: [leader], hint },
+                "`submit` on S{leader} at {start:.3?} returned {reply} after {:.1?}, but it must \
+                 wait: S{leader} is cut off and still leads",
+                end.get().saturating_sub(start)
+            );
+        }
         h.cluster().connect(leader);
         caller.all(TIMEOUT);
         h.check_count(count, SERVERS);

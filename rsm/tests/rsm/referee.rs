@@ -97,12 +97,13 @@ impl Referee {
             order.len(),
             position,
             Violation { index: position },
-            "the server has skipped operations"
+            "the server has skipped operations; the position of its next operation"
         );
         ensure!(
             numbers.insert(*number),
             Violation { index: position, found: call },
-            "one call of submit is executed twice: {call:?}"
+            "one call of submit is executed twice: {}",
+            executed(submission)
         );
         order.push(submission.clone());
         seen.entry(call.id).or_insert_with(|| {

@@ -100,14 +100,14 @@ pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
         nulls.all(SHUTDOWN_TIMEOUT),
         [None; CALLERS],
         WrongResult,
-        "the replies of a server that shuts down"
+        "the results of `submit` on a server that shuts down (None is NotLeader)"
     );
     let late = Callers::spawn(ctx, 1, move || killed.submit(Op::Null));
     ensure_eq!(
         late.all(SHUTDOWN_TIMEOUT),
         [None],
         WrongResult,
-        "the reply of a server after its shutdown"
+        "the result of `submit` after the shutdown (None is NotLeader)"
     );
 }
 

@@ -17,7 +17,8 @@ fn check_log_size(h: &Harness, factor: usize) {
     if size > factor * MAX_RAFT_STATE {
         fail!(
             TooCostly { expected: factor * MAX_RAFT_STATE, found: size },
-            "logs were not trimmed ({size} > {factor}*{MAX_RAFT_STATE})"
+            "logs were not trimmed ({size} > {factor}*{MAX_RAFT_STATE})\n\
+             Raft's saved state has {size} bytes; the limit is {factor} times `max_raft_state`"
         );
     }
 }
@@ -52,7 +53,8 @@ fn the_log_stays_short_and_nothing_is_lost_X() {
                 ensure!(
                     new > count,
                     WrongResult { found: (count, new) },
-                    "the count changes from {count} to {new}"
+                    "submit(Inc) returned the count {new}; expected more than {count}, which an \
+                     earlier call returned"
                 );
                 count = new;
             }
@@ -66,7 +68,8 @@ fn the_log_stays_short_and_nothing_is_lost_X() {
         ensure!(
             new > count,
             WrongResult { found: (count, new) },
-            "the count changes from {count} to {new}"
+            "after a restart of all servers, submit(Inc) returned the count {new}; expected more \
+             than {count}"
         );
         h.check_count(new, SERVERS);
     });
@@ -85,9 +88,9 @@ fn the_log_shrinks_after_a_burst_X() {
         wait_for_ok("the servers to trim their logs", TIMEOUT, || {
             h.inc();
             let size = h.cluster().log_size();
-            (size <= 2 * MAX_RAFT_STATE)
-                .then_some(())
-                .ok_or_else(|| format!("a log has {size} bytes"))
+            (size <= 2 * MAX_RAFT_STATE).then_some(()).ok_or_else(|| {
+                format!("a log has {size} bytes; the limit is {}", 2 * MAX_RAFT_STATE)
+            })
         });
     });
 }
@@ -98,7 +101,12 @@ fn without_a_limit_no_snapshot_is_taken_X() {
         ctx.checks_rules("rsm:11");
         let h = Harness::new(ctx, reference(), None);
         (0..100).for_each(|_| _ = h.inc());
-        ensure_eq!(h.cluster().snapshot_size(), 0, Violation, "the size of the snapshot");
+        ensure_eq!(
+            h.cluster().snapshot_size(),
+            0,
+            Violation,
+            "the size of the snapshot without `max_raft_state`"
+        );
     });
 }
 

@@ -43,13 +43,13 @@ fn every_reply_goes_to_its_caller_X() {
             different.len(),
             replies.len(),
             WrongResult,
-            "two callers got the same reply: {replies:?}"
+            "two callers got the same reply: {replies:?}; the number of different replies"
         );
         let count = h.inc();
         ensure!(
             count > replies.len() as u64,
             WrongResult { found: count },
-            "{} replies, but the count is {count}",
+            "after {0} replies, submit(Inc) returned the count {count}; expected more than {0}",
             replies.len()
         );
         h.check_count(count, SERVERS);
@@ -81,7 +81,8 @@ fn a_follower_rejects_callers_X() {
         ensure!(
             reply.is_none() || h.leader() != leader,
             Violation { found: reply },
-            "a follower replied {reply:?}"
+            "`submit` on a follower returned the count {}; expected NotLeader",
+            reply.unwrap_or_default()
         );
     });
 }

@@ -52,7 +52,8 @@ fn forget_mem_3A() {
         ensure!(
             after <= before / 2,
             TooCostly { expected: before / 2, found: after },
-            "memory use did not shrink enough: {before} -> {after} bytes"
+            "memory use did not shrink enough: {before} -> {after} bytes; the limit is {}",
+            before / 2
         );
 
         ctx.next_part("Test: Forgotten instances stay forgotten");

@@ -60,7 +60,7 @@ fn deaf_3A() {
             group.decided(1),
             3,
             Violation { index: 1 },
-            "a deaf peer heard about a decision"
+            "a deaf peer heard about a decision; the number of peers that know it"
         );
 
         group.start(0, 1, "xxx");
@@ -70,7 +70,7 @@ fn deaf_3A() {
             group.decided(1),
             4,
             Violation { index: 1 },
-            "a deaf peer heard about a decision"
+            "a deaf peer heard about a decision; the number of peers that know it"
         );
 
         group.start(4, 1, "yyy");

@@ -253,8 +253,8 @@ impl Group {
         });
         fail!(
             NoProgress { index: seq, expected: wanted, found: decided, servers },
-            "too few peers know the decision of instance {seq}: {decided}, expected {wanted}\n\
-             it is pending at the peers {servers:?}"
+            "too few peers know the decision of instance {seq}: {decided} peers know it, but the \
+             test needs {wanted}\nit is pending at the peers {servers:?}"
         );
     }
 
@@ -272,7 +272,8 @@ impl Group {
         ensure!(
             decided <= max,
             Violation { index: seq, expected: max, found: decided },
-            "too many peers know the decision of instance {seq}: {decided}, expected at most {max}"
+            "too many peers know the decision of instance {seq}: {decided} peers know it, but at \
+             most {max} may"
         );
     }
 

@@ -37,7 +37,7 @@ fn lost_disks_X() {
                     ensure!(
                         *known == value,
                         Disagreement { index: seq, expected: known, found: value },
-                        "instance {seq} is {known:?} and {value:?}"
+                        "instance {seq} is {value:?} at peer {i}, but was decided as {known:?}"
                     );
                 }
             }

@@ -56,7 +56,7 @@ fn servers_execute_the_same_operations_in_the_same_order() {
         ensure!(
             lists.iter().all(|list| longest.starts_with(list)),
             Disagreement { found: lists },
-            "{lists:?}"
+            "each list must be a prefix of {longest:?}: {lists:?}"
         );
         let mut sorted = longest;
         sorted.sort();

@@ -108,12 +108,12 @@ impl Services {
         ensure!(
             min <= needed,
             Violation { servers: [i], expected: needed, found: min },
-            "min() of peer {i} is {min}, but a service needs {needed}"
+            "min() of peer {i} is {min}, but a service has not called done({needed})"
         );
         ensure!(
             max < Some(self.end),
             Violation { servers: [i], found: max },
-            "max() of peer {i} is {max:?}, and {} is new",
+            "max() of peer {i} is {max:?}, but no peer has started instance {} or a later one",
             self.end
         );
         (service.min, service.max) = (min, max);
@@ -130,7 +130,7 @@ impl Services {
                     ensure!(
                         *known == value,
                         Disagreement { index: seq, servers: [i], expected: known, found: value },
-                        "instance {seq} is {known:?} and {value:?}"
+                        "instance {seq} is {value:?} at peer {i}, but was decided as {known:?}"
                     );
                     service.learned.insert(seq);
                 }
@@ -146,7 +146,7 @@ impl Services {
                     ensure!(
                         seq < needed,
                         Violation { index: seq, servers: [i] },
-                        "peer {i} has forgotten instance {seq} too early"
+                        "peer {i} has forgotten instance {seq}, which a service still needs"
                     );
                 }
             }

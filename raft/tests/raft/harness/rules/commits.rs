@@ -1,6 +1,6 @@
 //! Checks Raft's invariants about the commit index at each step.
 
-use tester::rules::Kind;
+use tester::rules::{Broken, Kind};
 
 use super::memory::Memory;
 use super::{Servers, Step, Verdict, lacks_entries, names};
@@ -10,6 +10,20 @@ pub(super) fn a_restart_commits_within_the_log(_: &Memory, step: &Step, _: &Serv
     if step.kind == Kind::Start { is_within_the_log(step) } else { Ok(()) }
 }
 
+/// A commit that obeys rule 5 can still contradict an earlier one. The check of that earlier commit
+/// has passed, for example, if the views of the peers were locked.
+pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
+    let after = step.after();
+    let own = (after.commit_index, after.term);
+    let is_latest = after.is_leader && memory.leaders.keys().next_back() == Some(&after.term);
+    let copies = servers.all().filter(|&i| servers.view(i).is_some_and(|view| view.has(own)));
+    if !is_latest || !after.has(own) || copies.count() < servers.majority() {
+        return Ok(());
+    }
+    let advice = ". A majority has its entry, so suspect the earlier commit (rules 4 and 5)";
+    agrees_with_earlier_commits(memory, step, advice)
+}
+
 pub(super) fn a_leader_commits_with_a_majority(
     memory: &Memory,
     step: &Step,
@@ -17,7 +31,7 @@ pub(super) fn a_leader_commits_with_a_majority(
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
-    agrees_with_earlier_commits(memory, step)?;
+    agrees_with_earlier_commits(memory, step, "")?;
     let Some(entry @ (index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let holders = holders(servers, entry, servers.majority());
     if holders.len() >= servers.majority() {
@@ -28,11 +42,22 @@ pub(super) fn a_leader_commits_with_a_majority(
     }
     let since = memory.leaders.get(&step.after().term).and_then(|leader| leader.has_since(index));
     let reply = since.and_then(|since| servers.latest_reply(since, &holders));
-    let false_success = reply.map(|reply| {
-        reply.broke(format!("it lacks entry {index}, and this handler may have confirmed it"))
-    });
+    let false_success = reply.and_then(|reply| unstored_entry(memory, step.after(), reply));
     let text = format!("it commits entry {index}, which is only in the log of {}", names(&holders));
     Err(step.broke(text).or("raft-2b:14", false_success))
+}
+
+/// Blames a follower's handler if its request has the first entry that the follower lacks. The logs
+/// match before this entry, so the handler had no reason to reject the request.
+fn unstored_entry(memory: &Memory, leader: &View, reply: &Step) -> Option<Broken> {
+    let follower = reply.after();
+    let index = follower.first_difference(leader);
+    if follower.term > leader.term || follower.term_at(index - 1) != leader.term_at(index - 1) {
+        return None;
+    }
+    let command = (memory.find_command)((index, leader.term_at(index)?))?;
+    let text = format!("this handler gets entry {index}, and replies without storing it");
+    reply.request_contains(&command)?.then(|| reply.broke(text))
 }
 
 /// A follower may also find out by itself that an entry is safe.
@@ -43,7 +68,9 @@ pub(super) fn a_follower_commits_what_is_committed(
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
-    agrees_with_earlier_commits(memory, step)?;
+    // The views do not show up to which index a follower has compared the logs.
+    let advice = ". If it has accepted a request that reaches this index, see also rule 2";
+    agrees_with_earlier_commits(memory, step, advice)?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);
     if !leader.is_some_and(|leader| leader.end.is_some() && servers.is_known(leader.server)) {
@@ -63,14 +90,14 @@ fn is_within_the_log(step: &Step) -> Verdict {
     Err(lacks_entries(step, text))
 }
 
-fn agrees_with_earlier_commits(memory: &Memory, step: &Step) -> Verdict {
+fn agrees_with_earlier_commits(memory: &Memory, step: &Step, advice: &str) -> Verdict {
     let Some((before, after)) = step.change() else { return Ok(()) };
     let entries = after.entries_from(before.commit_index + 1);
     for (index, term) in entries.take_while(|&(index, _)| index <= after.commit_index) {
         if let Some(committed) = memory.committed_at(index).filter(|&its| its != term) {
             return Err(step.broke(format!(
                 "it commits entry {index} of term {term}, but the committed entry at this index is \
-                 of term {committed}"
+                 of term {committed}{advice}"
             )));
         }
     }

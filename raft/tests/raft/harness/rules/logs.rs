@@ -121,6 +121,27 @@ pub(super) fn logs_match(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     matches_from(memory, step, before.first_difference(after))
 }
 
+/// A conflicting entry may be replaced, unless only an earlier leader can have sent the new one.
+pub(super) fn an_earlier_leader_replaces_no_entry(
+    memory: &Memory,
+    step: &Step,
+    _: &Servers,
+) -> Verdict {
+    let Some(change @ (before, after)) = step.change() else { return Ok(()) };
+    let Some(entry @ (index, term)) = first_removed(change) else { return Ok(()) };
+    let Some(new) = after.term_at(index) else { return Ok(()) };
+    let mut senders = memory.leaders.iter().filter(|(_, it)| memory.has(it, (index, new)));
+    let is_from_earlier = senders.next_back().is_some_and(|(&latest, _)| latest < before.term);
+    if !is_from_earlier || !all_leaders_have(memory, before.term..=after.term, entry) {
+        return Ok(());
+    }
+    Err(step.broke(format!(
+        "it replaces entry {index} of term {term} with one of term {new}, which only the leaders \
+         before term {} have had",
+        before.term
+    )))
+}
+
 pub(super) fn a_snapshot_keeps_later_entries(
     memory: &Memory,
     step: &Step,
@@ -149,7 +170,8 @@ pub(super) fn a_follower_removes_only_at_a_conflict(
             if all_leaders_have(memory, before.term..=after.term, entry) =>
         {
             Err(step.broke(format!(
-                "it removes entry {index} of term {term}, which its leader has too"
+                "it removes entry {index} of term {term}, although the leader of term {} has it",
+                after.term
             )))
         }
         _ => Ok(()),
@@ -184,8 +206,8 @@ fn matches_from(memory: &Memory, step: &Step, first: u64) -> Verdict {
             )));
         } else if previous != expected {
             return Err(step.broke(format!(
-                "it has entry {index} of term {term} after one of term {previous}, but its leader \
-                 had it after one of term {expected}"
+                "it has entry {index} of term {term} after one of term {previous}, but the leader \
+                 of term {term} had it after one of term {expected}"
             )));
         }
     }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
+use labrpc::codec;
 use tester::rules::{self, Broken, Kind, Rules};
 
 type Number = (u64, u64);
@@ -149,6 +150,9 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
             );
             let since = votes(memory, seq).next().map(|vote| vote.step.time());
             let reply = servers.latest_reply(since.unwrap_or_default(), &holders);
+            // A Prepare, for example, has no value that its handler could store.
+            let reply =
+                reply.filter(|it| it.request_contains(&codec::encode(value)) != Some(false));
             let false_vote = reply.map(|reply| {
                 broke(reply, seq, "this handler may have accepted a value that it has not stored")
             });
@@ -161,7 +165,11 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
 fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     for (seq, value) in new_decisions(step) {
         if let Some((first, peer)) = decision(memory, seq).filter(|(first, _)| first != value) {
-            return Err(broke(step, seq, &format!("it decides {value:?}, but S{peer} {first:?}")));
+            let text = format!(
+                "it decides {value:?}, but S{peer} has decided {first:?}. If this step only stores \
+                 a proposer's result, check how that proposer chose its value (rule 4)"
+            );
+            return Err(broke(step, seq, &text));
         }
     }
     Ok(())
