@@ -102,7 +102,7 @@ fn exit_status_is_the_verdict() {
     let bad = TestDir::with_generated_history(Service::StaleGet);
     assert!(bad.stdout(&["history"], 1).starts_with("history: NOT linearizable: "));
     let lines = bad.stdout(&["--full", "history"], 1);
-    assert!(lines.contains("\n    client ") && lines.ends_with(" cannot be placed\n"), "{lines}");
+    assert!(lines.contains("\n    client ") && lines.ends_with(" this result\n"), "{lines}");
 }
 
 #[test]

@@ -12,7 +12,8 @@ const MAX_TEXT_CHARS: usize = 200;
 const HEAD_TAIL_CHARS: (usize, usize) = (50, 120);
 
 /// Describes the first operation that cannot be linearized, for example:
-/// `client 0: get('6') -> 'x 2' between 1.2040 s and 1.3770 s cannot be placed`.
+/// `client 0: get('6') -> 'x 2' between 1.2040 s and 1.3770 s: no valid order of the operations
+/// gives this result`.
 ///
 /// `report` must come from a verbose check. Returns `None` if the history is
 /// linearizable, or if the check did not decide this.
@@ -38,7 +39,8 @@ pub(crate) fn describe_failure<M: Model>(
         true => format!("{:.4} s", time as f64 / 1e9),
         false => time.to_string(),
     };
-    format!("client {client}: {what} between {} and {} cannot be placed", time(*call), time(*ret))
+    let when = format!("between {} and {}", time(*call), time(*ret));
+    format!("client {client}: {what} {when}: no valid order of the operations gives this result")
 }
 
 /// Returns whether the times of a history are nanoseconds. Some histories have no
@@ -112,6 +114,6 @@ mod tests {
         let text =
             reason(&[read(0, None, 1, 2), read(3, Some(7), 1204, 1377)]).expect("7 is wrong");
         assert!(text.starts_with("client 3: read"), "{text}");
-        assert!(text.ends_with(" between 1.2040 s and 1.3770 s cannot be placed"), "{text}");
+        assert!(text.contains(" between 1.2040 s and 1.3770 s: no valid order"), "{text}");
     }
 }

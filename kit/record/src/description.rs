@@ -29,6 +29,9 @@ pub struct Change {
     pub new: String,
     /// Whether `old` and `new` are only items of the field.
     pub is_of_items: bool,
+    /// Whether `old` and `new` are the contents of a `Some`.
+    #[doc(hidden)]
+    pub is_in_some: bool,
 }
 
 impl Change {
@@ -203,10 +206,13 @@ impl Changes {
                 if a == b && !a.is_empty() && olds.len() == 1 && news.len() == 1 =>
             {
                 inner(path, [olds[0], news[0]]);
+                if let Some(change) = self.0.last_mut().filter(|it| it.path == path) {
+                    change.is_in_some = a == "Some";
+                }
             }
             _ if old.len().max(new.len()) <= MAX_INLINE_LEN => self.push_value(path, old, new),
             (Value::List(a, olds), Value::List(b, news)) if a == b => {
-                self.diff_seq(field_name(path), &olds, &news, new.ends_with('}'), depth);
+                self.diff_seq(field_name(path), &olds, &news, new.chars().next_back(), depth);
             }
             _ => self.push_value(path, old, new),
         }
@@ -217,17 +223,14 @@ impl Changes {
             return;
         }
         let path = field_name(path).to_owned();
-        self.0.push(Change { path, old: old.to_owned(), new: new.to_owned(), is_of_items: false });
+        let (old, new) = (old.to_owned(), new.to_owned());
+        self.0.push(Change { path, old, new, is_of_items: false, is_in_some: false });
     }
 
     fn push_items(&mut self, path: String, old: &[&str], new: &[&str]) {
         if !(old.is_empty() && new.is_empty()) {
-            self.0.push(Change {
-                path,
-                old: old.join(", "),
-                new: new.join(", "),
-                is_of_items: true,
-            });
+            let (old, new) = (old.join(", "), new.join(", "));
+            self.0.push(Change { path, old, new, is_of_items: true, is_in_some: false });
         }
     }
 
@@ -257,8 +260,16 @@ impl Changes {
         self.push_items(path.to_owned(), &Vec::from_iter(lost.iter().map(String::as_str)), &[]);
     }
 
-    fn diff_seq(&mut self, path: &str, old: &[&str], new: &[&str], is_set: bool, depth: usize) {
-        if is_set {
+    /// Compares sets, tuples or lists. `end` is their closing bracket.
+    fn diff_seq(
+        &mut self,
+        path: &str,
+        old: &[&str],
+        new: &[&str],
+        end: Option<char>,
+        depth: usize,
+    ) {
+        if end == Some('}') {
             let only = |one: &[&'_ str], other: &[&str]| {
                 Vec::from_iter(
                     one.iter().filter(|item| !other.contains(item)).map(|item| item.to_string()),
@@ -280,7 +291,9 @@ impl Changes {
             return self.push_items(format!("{path}[{first}..]"), old, new);
         }
         for (at, (old, new)) in (first..).zip(old.iter().zip(new)) {
-            self.compare(&format!("{path}[{at}]"), [old, new], Value::parse, depth + 1);
+            let path =
+                if end == Some(')') { format!("{path}.{at}") } else { format!("{path}[{at}]") };
+            self.compare(&path, [old, new], Value::parse, depth + 1);
         }
     }
 }

@@ -11,6 +11,9 @@ const MIN_RANDOM_DIGITS: usize = 12;
 /// The number of trailing digits shown for a random number.
 pub const SHOWN_DIGITS: usize = 5;
 
+/// Stands for JSON's `null`, which may be `None`, `()` or a struct without fields.
+pub const NO_VALUE: &str = "<no value>";
+
 /// The keys of a map look like fields, and there may be any number of them.
 const MAX_FIELDS: usize = 24;
 
@@ -76,7 +79,9 @@ fn short_number(digits: &str) -> String {
     if digits.parse() == Ok(u64::MAX) {
         return "u64::MAX".to_owned();
     }
-    let is_random = digits.len() >= MIN_RANDOM_DIGITS;
+    // Times and composed ids, such as 1000000000007 and 2000000000007, often end alike.
+    let is_round = digits.ends_with("000") || digits.contains("00000");
+    let is_random = digits.len() >= MIN_RANDOM_DIGITS && !is_round;
     if is_random {
         format!("…{}", &digits[digits.len() - SHOWN_DIGITS..])
     } else {
@@ -148,17 +153,29 @@ fn has_encoded_string(bytes: &[u8]) -> bool {
     bytes.len() > MIN_RAW_BYTES && (0..bytes.len()).any(is_string_at)
 }
 
-/// Writes the JSON of a message as `term: 1, entries: []`. The JSON may be cut off.
+/// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.
 pub fn message(json: &str) -> String {
     let mut json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
     let mut text = String::with_capacity(json.len() + 8);
-    while let Some(at) = find_byte(json, |byte| matches!(byte, b'"' | b',' | b':')) {
+    while let Some(at) = find_byte(json, |byte| matches!(byte, b'"' | b',' | b':' | b'n')) {
         let (before, rest) = json.split_at(at);
         let token;
-        (token, json) = rest.split_at(string_at(rest).map_or(1, str::len));
+        let null = rest.starts_with("null").then_some("null");
+        (token, json) = rest.split_at(null.or(string_at(rest)).map_or(1, str::len));
         let name = token.get(1..token.len() - 1).unwrap_or_default();
         text += before;
+        // A variant such as `Ok(())` is a map with one key, and is shown by its name alone.
+        if let Some(after) = json.strip_prefix(":null")
+            && name.starts_with(char::is_uppercase)
+            && (text.is_empty() || text.ends_with('{'))
+            && (after.is_empty() || after.starts_with('}'))
+        {
+            text += name;
+            json = after;
+            continue;
+        }
         text += match token.as_bytes() {
+            b"null" => NO_VALUE,
             b"," => ", ",
             b":" => "=",
             // The key of a map keeps its quotes, unless it looks like the name of a field.

@@ -8,13 +8,14 @@ use std::ops::RangeInclusive;
 
 use record::debug::split;
 use record::description::Change;
+use record::payload_text::NO_VALUE;
 
 pub(crate) const SHARD_COUNTS: RangeInclusive<usize> = 10..=12;
 
 pub(crate) const CONFIG_NUM_FIELD: &str = "num";
 
 /// `Err(())`, or an error without fields such as rsm's `NotLeader`.
-pub(crate) const EMPTY_ERROR: &str = "Err=null";
+pub(crate) const EMPTY_ERROR: &str = "Err";
 
 /// A state field that never decreases within one incarnation of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -49,7 +50,10 @@ pub(crate) fn is_change_of(compared: &str, Change { path, old, new, .. }: &Chang
     match compared {
         // A solution may write a role as `Leader`, as `is_leader: true`, or as `state: 2`.
         "role" => {
-            matches!(words[..], ["role" | "state" | "leader"] | ["is", "leader"])
+            // `leader: Some(2)` is not a role, but the server that this one follows.
+            let is_flag = words == ["leader"] && matches!(new.as_str(), "true" | "false");
+            is_flag
+                || matches!(words[..], ["role" | "state"] | ["is", "leader"])
                 || mentions_leader(old)
                 || mentions_leader(new)
         }
@@ -128,7 +132,7 @@ pub(crate) fn is_rejection(flag: &str) -> bool {
             name == "ok" || ["granted", "success", "accepted"].iter().any(|it| name.ends_with(it))
         }
         "true" => ["reject", "refus", "wrong"].iter().any(|it| name.starts_with(it)),
-        "ok" | "success" | "none" | "null" | "leader" => false,
+        "ok" | "success" | "none" | "null" | NO_VALUE | "leader" => false,
         _ => name.starts_with("err") || mentions_leader(value),
     }
 }

@@ -81,7 +81,12 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
     };
     let write_calls =
         Vec::from_iter(suspect_writes.iter().flat_map(|write| ops.accepted_calls(write)));
-    let write = suspect_writes.first().map(|&it| (it, overwritten_at(&ops, &named)));
+    let write = suspect_writes.first().map(|&it| {
+        // A transfer has not lost a write that the result has, perhaps twice.
+        let value_and_reply = it.value.zip(run[target.read].reply.as_deref());
+        let is_found = value_and_reply.is_some_and(|(value, it)| payload::mentions(it, value));
+        (it, if is_found && named.is_empty() { 0 } else { overwritten_at(&ops, &named) })
+    });
     let transfers = transfers::find(run, &groups, &ops, target, write);
     if wrong_op.is_empty() && other_ops.is_empty() && transfers.steps.is_empty() {
         return None;
@@ -390,8 +395,14 @@ impl<'a> TargetKey<'a> {
     fn changes(self, run: &Run, call: usize) -> impl DoubleEndedIterator<Item = usize> {
         let server = run[call].party.server();
         run.distinct_steps.iter().copied().filter(move |&index| {
-            let mut changes = run[index].changes.iter();
-            changes.any(|(its, change, _)| Some(*its) == server && self.is_changed_by(change))
+            let own = run[index].changes.iter().filter(|it| Some(it.0) == server);
+            let mut changes = own.map(|it| &it.1);
+            let is_in_shard =
+                |it: &Change| self.shard.is_some_and(|n| heuristics::is_shard_item(&it.path, n));
+            // A change of `shards[9].values["11"]` says nothing about the key "1" of that shard.
+            let is_of_a_key = |it: &Change| is_in_shard(it) && it.path.contains('"');
+            changes.clone().any(|it| self.is_changed_by(it))
+                || changes.clone().any(is_in_shard) && !changes.any(is_of_a_key)
         })
     }
 
@@ -401,9 +412,7 @@ impl<'a> TargetKey<'a> {
                 || heuristics::mentions_groups(&change.path);
         }
         let has_key = |text| payload::has_key(text, self.key);
-        has_key(&change.path)
-            || has_key(&change.old) != has_key(&change.new)
-            || self.shard.is_some_and(|shard| heuristics::is_shard_item(&change.path, shard))
+        has_key(&change.path) || has_key(&change.old) != has_key(&change.new)
     }
 }
 

@@ -59,7 +59,7 @@ impl Layout {
                 kept.push("..");
             }
             text += words;
-            text += &kept.join(", ");
+            text += &Vec::from_iter(kept.into_iter().map(without_equal_sides)).join(", ");
         }
         printing::escaped(&text).into_owned()
     }
@@ -102,10 +102,12 @@ impl Layout {
             }
         }
         order.sort_unstable();
-        for (_, at, list, forms) in &order {
-            if shown[*list].iter().all(Option::is_none) {
-                let form = forms.iter().find(|form| form.len() <= width);
-                shown[*list][*at] = form.map(String::as_str);
+        for max_len in [width, 2 * width] {
+            for (_, at, list, forms) in &order {
+                if shown[*list].iter().all(Option::is_none) {
+                    let form = forms.iter().find(|form| form.len() <= max_len);
+                    shown[*list][*at] = form.map(String::as_str);
+                }
             }
         }
         let mut best = self.render_selected(&|list, at| shown[list][at]);
@@ -129,6 +131,14 @@ impl Layout {
             }
         }
         best
+    }
+}
+
+/// Rewords a change whose abbreviated sides are equal, such as `config {..} → {..}`.
+pub(crate) fn without_equal_sides(field: &str) -> String {
+    match field.split_once(" → ").and_then(|(before, new)| before.strip_suffix(new)) {
+        Some(path) if path.ends_with(' ') => format!("{path}changes"),
+        _ => field.to_owned(),
     }
 }
 
@@ -215,6 +225,15 @@ mod tests {
         layout.push_field("phase={Accept={round=27, peer=4, v=1}}".to_owned(), Priority::Normal);
         layout.push_field("applied=0".to_owned(), Priority::Normal);
         assert_eq!(layout.fit(1, 50, &[]), "n=1, phase={Accept={..}}, applied=0");
+    }
+
+    #[test]
+    fn the_sides_of_a_change_never_look_equal() {
+        let mut layout = Layout::default();
+        layout.push_text("");
+        let [old, new] = [1, 2].map(|n| format!("\"{0}{n}{0}\"", "x".repeat(50)));
+        layout.push_field(format!("value {old} → {new}"), Priority::Normal);
+        assert_eq!(layout.fit(1, 80, &[]), "value changes");
     }
 
     #[test]

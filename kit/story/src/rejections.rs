@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
+use record::payload_text::NO_VALUE;
 
 use crate::heuristics;
 
@@ -62,7 +63,8 @@ fn flags(reply: &str) -> Vec<&str> {
             all.push(name);
         }
         let word = value.trim_matches('"');
-        if word.len() > 1 && word.chars().all(|c| c.is_alphabetic() || c == '_') {
+        let is_word = word.len() > 1 && word.chars().all(|c| c.is_alphabetic() || c == '_');
+        if is_word || value == NO_VALUE {
             all.push(field);
         }
         // A map may hold the replies to other requests.

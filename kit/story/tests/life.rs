@@ -90,9 +90,9 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
         r#"the history of "k" in shard 7 ("#,
         "S0 is a-0, S2 is b-0",
         r#"test → S0 Ask name="k", data="precious" ⇒ status="Fine""#,
-        r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"} (with "k")"#,
+        r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"} (data with key "k")"#,
         "S2 → S0 Tell(Drop) part=7 ⇒ true",
-        r#"S0 → S2 Pull part=7, epoch=3 ⇒ rows={} (without "k")"#,
+        r#"S0 → S2 Pull part=7, epoch=3 ⇒ rows={} (data without key "k")"#,
         r#"test → S0 Ask name="k", data="" ⇒ status="Fine""#,
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
@@ -111,7 +111,8 @@ fn a_late_transfer_names_the_calls_that_overtook_it() {
         run.call(Some(2), 0, &format!(r#"Db.{method} {{"shard":7,"num":{num}}}"#), "true");
     }
     run.operation(0, "", "");
-    let late = "shard=7, num=4 ⇒ true (its group had answered Freeze and Delete for num=5)";
+    let late =
+        "shard=7, num=4 ⇒ true (S0's group had already answered Freeze and Delete for num=5)";
     run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &[late]);
 }
 
@@ -131,6 +132,15 @@ fn the_first_differing_write_is_found_in_a_truncated_reply() {
             &[r#"S2 Ask name="k", data="<3>""#],
         );
     }
+}
+
+#[test]
+fn a_transfer_is_not_blamed_for_a_write_that_the_result_has() {
+    let mut run = TraceBuilder::new();
+    run.operation(0, "OGBhV", "");
+    run.call(Some(2), 0, r#"Db.Install {"shard":7,"rows":{"k":"old"}}"#, "true");
+    run.operation(0, "", "OGBhVOGBhV");
+    run.assert_shows(&Finding::new(FailureKind::WrongResult).key("k"), &[r#"with key "k")"#]);
 }
 
 #[test]
@@ -226,7 +236,10 @@ fn a_stale_read_on_a_different_thread_shows_the_lost_ping() {
     run.operation(0, "", "old");
     run.add(None, json!({"kind": "failure", "of": 0}));
     let finding = Finding::new(FailureKind::WrongResult).found("old");
-    run.assert_shows(&finding, &["→ ? Ping 1 (has not arrived)", r#"data="old""#]);
+    run.assert_shows(
+        &finding,
+        &["→ (unknown server) Ping 1 (request has not arrived)", r#"data="old""#],
+    );
 }
 
 #[test]
@@ -281,7 +294,7 @@ fn a_lost_write_of_the_empty_key_is_shown() {
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
     let lost = r#"["b\u0000b"] ⇒ data="""#;
-    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key(""), &["history of \"\"", lost]);
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key(""), &["of the empty key", lost]);
 }
 
 #[test]
@@ -311,7 +324,7 @@ fn a_stall_that_ends_at_the_failure_is_shown() {
     run.add(Some(1), json!({"kind": "resume", "of": 8, "text": "lock"}));
     run.t = END_NANOS - 1_000_000;
     run.add(Some(1), json!({"kind": "failure", "of": 8}));
-    run.assert_shows(&Finding::new(FailureKind::Panic), &["stalls for up to 4s before src/a.rs:7"]);
+    run.assert_shows(&Finding::new(FailureKind::Panic), &["4s, just before src/a.rs:7"]);
 }
 
 #[test]
@@ -367,7 +380,7 @@ fn repetitions_say_how_many_replies_were_lost() {
             json!({"kind": "return", "message": id, "has_reply": has_reply, "text": "2"}),
         );
     }
-    let text = "⇒ 2 (2 times until 0.013, 1 with a lost reply)";
+    let text = "⇒ 2 (2 times, the last at 0.013, 1 with a lost reply)";
     run.assert_shows(&Finding::new(FailureKind::Assertion), &[text]);
 }
 
@@ -388,14 +401,18 @@ fn a_short_history_is_whole_and_a_long_one_keeps_its_rejected_write() {
 
 #[test]
 fn the_last_change_of_the_compared_field_is_shown_in_any_style() {
-    for (name, old, new) in
-        [("mode", "Candidate", "Leader"), ("is_leader", "false", "true"), ("state", "1", "2")]
-    {
+    for (name, old, new) in [
+        ("mode", "Candidate", "Leader"),
+        ("is_leader", "false", "true"),
+        ("leader", "false", "true"),
+        ("state", "1", "2"),
+    ] {
         let mut run = TraceBuilder::new();
         for n in 0..60 {
             // The role changes early, and later changes of other fields are rarer.
             let role = if n < 20 && n % 2 == 0 { old } else { new };
-            let text = format!("Raft {{ {name}: {role}, field{}: {n} }}", n.max(19));
+            let others = format!("field{}: {n}, current_leader: Some({n})", n.max(19));
+            let text = format!("Raft {{ {name}: {role}, {others} }}");
             run.add(Some(0), json!({"kind": "state", "of": 100 + n, "peer": 0, "text": text}));
         }
         let finding = Finding::new(FailureKind::WrongResult).servers([0]).compared("role");

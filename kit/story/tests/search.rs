@@ -95,7 +95,7 @@ fn a_long_run_keeps_its_numbers_its_slow_replies_and_its_late_copies() {
     assert_eq!(lines[2], "     2   0.007 client → S0 Ask 2 ⇒ true");
     assert!(lines[16].starts_with("... 24971 more"), "{lines:#?}");
     assert_eq!(lines[30], " 25000   0.007 client → S0 Ask 25000 ⇒ true");
-    assert!(lines[31].contains("Ask 3 (the network's copy"), "{lines:#?}");
+    assert!(lines[31].contains("Ask 3 (the network's duplicate"), "{lines:#?}");
 }
 
 #[test]

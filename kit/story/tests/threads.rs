@@ -33,7 +33,7 @@ fn a_thread_that_outlives_its_server_leads_to_its_own_kill() {
     let expected = [
         "S0's thread 'ticker' continues after sleep at a.rs:3",
         "S0 crashes",
-        "S0's thread 'ticker' continues after sleep at a.rs:3 (after its server's kill; 2 times until 6.000)",
+        "S0's thread 'ticker' continues after sleep at a.rs:3 (after S0 was killed; 2 times, the last at 6.000)",
     ];
     assert_eq!(report(&events, &finding), expected);
 }
@@ -55,18 +55,21 @@ fn a_restart_does_not_get_the_change_of_a_later_thread() {
         (7, r#""server":0,"kind":"state","peer":0,"text":"term=2","site":"a.rs:3""#),
     ];
     let steps = report(&events, &Finding::new(FailureKind::Violation));
-    assert_eq!(steps.last().unwrap(), "S0's thread 'ticker' at a.rs:3\nS0: term 1 → 2");
+    assert_eq!(steps.last().unwrap(), "S0's thread 'ticker' runs at a.rs:3\nS0: term 1 → 2");
 }
 
 #[test]
 fn a_short_run_includes_the_steps_of_other_servers() {
     let events = [
-        (0, r#""server":1,"kind":"state","peer":1,"text":"accepted=1""#),
-        (8, r#""server":1,"kind":"state","peer":1,"text":"accepted=2","site":"a.rs:3""#),
+        (0, r#""server":1,"kind":"state","peer":1,"text":"accepted=Some(1)""#),
+        (8, r#""server":1,"kind":"state","peer":1,"text":"accepted=Some(2)","site":"a.rs:3""#),
         (0, r#""kind":"crash","peer":0"#),
     ];
     let steps = report(&events, &Finding::new(FailureKind::Violation).servers([0]));
-    assert_eq!(steps, ["S1's thread 'ticker' at a.rs:3\nS1: accepted 1 → 2", "S0 crashes"]);
+    assert_eq!(
+        steps,
+        ["S1's thread 'ticker' runs at a.rs:3\nS1: accepted Some(1) → Some(2)", "S0 crashes"]
+    );
 }
 
 #[test]
@@ -116,6 +119,6 @@ fn a_failed_leader_check_shows_the_call_in_which_a_thread_waits() {
     let mut finding = Finding::new(FailureKind::Violation).servers([0]);
     finding.timed = true;
     let expected =
-        "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; has not arrived)";
+        "S0 → S1 Beat 4 (its thread still waits in this call at a.rs:3; request has not arrived)";
     assert_eq!(report(&events, &finding), [expected]);
 }

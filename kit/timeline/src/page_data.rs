@@ -7,6 +7,7 @@ use std::path::Path;
 
 use record::Finding;
 use record::bundle::{FACTS, FAILURE, FORMAT, Facts, LOG, OPERATIONS, SERVERS, STORY, TRACE};
+use record::step::{Fault, What, describe_fault};
 use record::story::Story;
 use record::trace::{CLIENTS_BIT, Call, Calls, Event, Stage, kind_of};
 use serde::{Deserialize, Serialize};
@@ -207,6 +208,14 @@ impl PageData {
                     }
                     if let Some(Value::String(text)) = event.fields.get_mut("text") {
                         *text = story::plain(text);
+                    }
+                    if let Some(What::Fault(
+                        Fault::Begin { kind, servers, others }
+                        | Fault::End { kind, servers, others },
+                    )) = event.step().map(|step| step.what)
+                    {
+                        let text = describe_fault(kind, servers, others);
+                        event.fields.insert("text".to_owned(), text.into());
                     }
                     let row = self.event_row(event, &mut kinds, &mut sites);
                     self.events.push(row);

@@ -73,7 +73,10 @@ fn page_has_the_data_of_an_illegal_history() {
     assert_eq!([&x["Verdict"], &y["Verdict"]], ["Illegal", "Ok"]);
     assert_eq!([&x["Name"], &y["Name"]], ["key x", "key y"]);
     assert_eq!([&x["Culprit"], &y["Culprit"]], [&json!(5), &Value::Null]);
-    assert_eq!(x["Failure"], "client 5: get('x') -> 'z' between 25 and 35 cannot be placed");
+    assert_eq!(
+        x["Failure"],
+        "client 5: get('x') -> 'z' between 25 and 35: no valid order of the operations gives this result"
+    );
     let expected =
         [[0, 1300], [100, 200], [0, 200], [300, 500], [600, 800], [400, 600], [500, 700]];
     assert_eq!(operation_intervals(x), expected);

@@ -121,10 +121,12 @@ impl Transfers {
             let expected = write.filter(|&(_, overwritten)| call < overwritten);
             let missing = expected.and_then(|(write, _)| write.value).filter(|&value| lacks(value));
             let remark = match missing {
-                _ if lacks(key) => format!("without \"{key}\""),
+                _ if lacks(key) => format!("data without key \"{key}\""),
                 _ if !has_key(step, key) => continue,
-                Some(value) => format!("with \"{key}\", without \"{}\"", truncate(value)),
-                None => format!("with \"{key}\""),
+                Some(value) => {
+                    format!("data with key \"{key}\", without value \"{}\"", truncate(value))
+                }
+                None => format!("data with key \"{key}\""),
             };
             self.remarks.insert(call, remark);
             if write.is_some() && (lacks(key) || missing.is_some()) {
@@ -163,8 +165,10 @@ impl Transfers {
                 let remark = self.remarks.entry(call).or_default();
                 let separator = if remark.is_empty() { "" } else { "; " };
                 let methods = methods.join(" and ");
-                *remark +=
-                    &format!("{separator}its group had answered {methods} for {name}={number}");
+                *remark += &format!(
+                    "{separator}{}'s group had already answered {methods} for {name}={number}",
+                    step.party
+                );
             }
         }
     }

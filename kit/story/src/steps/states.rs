@@ -95,7 +95,7 @@ impl Steps {
         let party = Party::Server(peer);
         if is_mixed {
             let step = self.all.len();
-            let text = format!("{party}, in the steps until now");
+            let text = format!("{party} has changed since the test last read its state");
             self.all.push(super::Step {
                 t: event.t,
                 kind: Kind::Summary,
@@ -125,9 +125,9 @@ impl Steps {
         }
         let site = site_of(event);
         let mut text = match event.server {
-            Some(_) if site.is_empty() => self.thread_name(event),
-            Some(_) => format!("{} at {site}", self.thread_name(event)),
-            None => format!("{party}, called by {}, at {site}", self.party(event)),
+            Some(_) if site.is_empty() => format!("{} runs", self.thread_name(event)),
+            Some(_) => format!("{} runs at {site}", self.thread_name(event)),
+            None => format!("{party}, called by {}, runs at {site}", self.party(event)),
         };
         let mut continuation = None;
         if let Some(index) = thread.last_reply_step.or(thread.handled_call) {
@@ -140,7 +140,7 @@ impl Steps {
                     format!("{party}, {waited} ms after {}'s reply to {} ", call.party, call.label)
                 }
                 Some(_) => format!("{party} gets {}'s reply to {} ", call.party, call.label),
-                None => format!("{party} still handles {} ", call.label),
+                None => format!("{party} continues its handler of {} ", call.label),
             };
             text = format!("{head}{} {}", call.text, reply.unwrap_or_default());
             continuation = Some((head, index, reply.is_some()));

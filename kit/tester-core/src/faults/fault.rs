@@ -111,7 +111,7 @@ impl fmt::Display for Parties {
 /// ```
 /// # use tester::faults::Kind;
 /// let fault = Kind::LostReplies.of(1).against(2).per_mille(300);
-/// assert_eq!(fault.to_string(), "lost replies, S1 against S2, 30 %");
+/// assert_eq!(fault.to_string(), "lost replies (replies from S1 to S2 may be lost), 30 %");
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Fault {
@@ -189,10 +189,8 @@ impl Fault {
 
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}, {}", self.kind.name(), self.servers)?;
-        if self.others != Parties::ALL {
-            write!(f, " against {}", self.others)?;
-        }
+        let [servers, others] = [self.servers.0, self.others.0].map(record::step::Parties);
+        f.write_str(&record::step::describe_fault(self.kind.name(), servers, others))?;
         if self.per_mille < 1000 {
             write!(f, ", {} %", self.per_mille as f64 / 10.0)?;
         }

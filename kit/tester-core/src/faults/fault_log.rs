@@ -90,10 +90,10 @@ pub(crate) fn injection_lines(log: &[Incident]) -> Vec<String> {
     for Incident { at, kind } in log {
         lines.push(match kind {
             IncidentKind::Sweep { name, text } => {
-                format!("{name} is injected at {at:.3?}: {text}")
+                format!("the test injects {name} at {at:.3?}: {text}")
             }
             IncidentKind::Reached { name, state } => {
-                format!("{name} ends at {at:.3?}, when {state}")
+                format!("the test ends {name} at {at:.3?}, when {state}")
             }
             _ => continue,
         });

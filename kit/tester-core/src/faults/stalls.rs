@@ -37,7 +37,10 @@ impl StallState {
             let line = |(stop, at, time): (Stop, Duration, Duration)| {
                 let who = stop.server.map_or("a client".to_owned(), |id| format!("S{id}"));
                 let (file, line) = (printing::with_slashes(stop.site.file()), stop.site.line());
-                format!("stall at {at:.3?}: a thread of {who}, for {time:.0?} before {file}:{line}")
+                format!(
+                    "at {at:.3?}, the test stalls a thread of {who} for {time:.0?}, just before \
+                     {file}:{line}"
+                )
             };
             latest.get().into_iter().map(line).collect()
         }

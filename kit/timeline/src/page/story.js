@@ -65,9 +65,7 @@ function showCuts(t) {
 
 /** Shows the beginning or the end of a torture test's fault. */
 function showFault(event) {
-  const { fault, servers, others } = event.fields;
-  const against = partiesOf(others) === "all" ? "" : ` against ${partiesOf(others)}`;
-  const text = `${fault}: ${partiesOf(servers)}${against}`;
+  const { fault, servers, text } = event.fields;
   const begins = event.kind === "fault_begin";
   if (!CUTS.has(fault)) return addMark(tests, event, "faults", "▾", begins ? text : `end of ${text}`);
   const place = cuts.faults.findIndex((cut) => cut.text === text);
