@@ -92,7 +92,7 @@ fn stable_part(output: &str) -> String {
         if line.is_empty() || line.starts_with("seed 0x") || line.starts_with("test ") {
             break;
         }
-        let mut words = Vec::from_iter(without_backtrace(line).split(' ').map(stable_word));
+        let mut words = Vec::from_iter(line.split(' ').map(stable_word));
         // A step of a scenario begins with `test: line 3:`.
         if let Some(at) = words.windows(3).position(|it| it[..2] == ["test:", "line"]) {
             words[at + 2] = "N:".to_owned();
@@ -100,25 +100,6 @@ fn stable_part(output: &str) -> String {
         text += &format!("  {}\n", words.join(" "));
     }
     text
-}
-
-/// Removes the source lines that come from a backtrace: the callers of a panic, and the line of a
-/// worker's file operation. Their form depends on where labrt was built, because it shortens only
-/// the paths of that workspace, and a copy may reuse the library.
-fn without_backtrace(line: &str) -> String {
-    if let Some((panic, rest)) = line.split_once(", called at ")
-        && let Some((_, thread)) = rest.split_once(" in thread ")
-    {
-        return format!("{panic} in thread {thread}");
-    }
-    if let Some((worker, rest)) = line.split_once(" (")
-        && worker.contains(", worker ")
-        && let Some((site, operation)) = rest.split_once(')')
-        && site.contains(".rs:")
-    {
-        return format!("{worker}{operation}");
-    }
-    line.to_owned()
 }
 
 /// Removes the folders of an absolute path, and writes `raft.rs:143:9` as `raft.rs:N`.

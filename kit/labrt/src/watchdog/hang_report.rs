@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::is_framework;
 use crate::real::activity::{Activity, LockWait};
 
 /// How long a thread waits for a lock before the report mentions the lock.
@@ -30,9 +31,13 @@ impl WaitingThread {
 
 /// Returns a line for each lock with long waits, then one for each call site where threads wait.
 pub(super) fn describe(threads: &[WaitingThread]) -> Vec<String> {
-    let waits = threads.iter().filter_map(|thread| thread.activity.lock);
-    let long = waits.filter(|wait| wait.waited >= MIN_REPORTED_WAIT);
-    let locks = group_by(long, |wait| (wait.holder, wait.taken_at));
+    let mut waits = Vec::from_iter(threads.iter().filter_map(|thread| thread.activity.lock));
+    // On a busy machine, threads wait long for the network's own lock. That is nobody's bug.
+    waits.retain(|wait| wait.waited >= MIN_REPORTED_WAIT && !is_framework(wait.taken_at.file()));
+    let locks = group_by(waits, |wait| {
+        let holder = holder_of(wait, threads);
+        (wait.taken_at, holder.map(|holder| (&holder.activity.label, holder.wait_site())))
+    });
     let sites = group_by(threads, |thread| thread.wait_site());
     let locks = locks.iter().map(|waits| describe_lock(waits, threads));
     locks.chain(sites.iter().map(|threads| describe_site(threads))).collect()
@@ -47,6 +52,10 @@ fn group_by<T, K: Ord>(items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K
     groups
 }
 
+fn holder_of<'a>(wait: &LockWait, threads: &'a [WaitingThread]) -> Option<&'a WaitingThread> {
+    threads.iter().find(|thread| thread.activity.serial == wait.holder)
+}
+
 fn describe_lock(waits: &[LockWait], threads: &[WaitingThread]) -> String {
     let longest = waits.iter().max_by_key(|wait| wait.waited).expect("no group is empty");
     let (file, line) = (longest.taken_at.file(), longest.taken_at.line());
@@ -54,7 +63,7 @@ fn describe_lock(waits: &[LockWait], threads: &[WaitingThread]) -> String {
         "a lock (taken at {file}:{line}) that another thread has needed for {} s",
         longest.waited.as_secs()
     );
-    match threads.iter().find(|thread| thread.activity.serial == longest.holder) {
+    match holder_of(longest, threads) {
         Some(holder) => {
             format!("{} holds {lock}, while it waits {}", holder.activity.label, holder.wait_site())
         }
@@ -70,5 +79,19 @@ fn describe_site(threads: &[&WaitingThread]) -> String {
     match threads.len() {
         1 => format!("{names} waits {}", threads[0].wait_site()),
         count => format!("{count} threads ({names}) wait {}", threads[0].wait_site()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lock_of_the_framework_is_not_reported() {
+        let taken_at = std::panic::Location::caller();
+        let lock = Some(LockWait { holder: 0, taken_at, waited: 5 * MIN_REPORTED_WAIT });
+        let activity = Activity { serial: 1, label: "'ticker'".into(), method: None, lock };
+        let waiter = WaitingThread { activity, line: "raft.rs:7".into() };
+        assert_eq!(describe(&[waiter]), ["'ticker' waits at raft.rs:7"]);
     }
 }

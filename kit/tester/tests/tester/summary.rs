@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrpc::{ClientEnd, Service};
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
-use tester::faults::{Crashes, Faults, Walk};
+use tester::faults::{Crashes, Faults, Kind, Walk};
 use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
 
 /// S0 is the primary. Two bugs: it ignores a failed forward, and `Cut` panics on short values.
@@ -346,6 +346,31 @@ fn a_long_wait_for_a_lock_gets_advice_below_the_message() {
         fails_during_lock_wait(2000);
     }
     assert_lines(&report!(body), &["no leader", "holds a lock", "release the lock before"]);
+}
+
+#[test]
+fn a_save_on_a_slow_disk_is_not_called_a_sleep() {
+    fn body(ctx: &Context) {
+        let faults = Faults::new(ctx);
+        let lock = Arc::new(Mutex::new(()));
+        let _cluster = Cluster::new(ctx, 1, Net::Reliable, move |setup| {
+            for _ in 0..20 {
+                let (lock, disk) = (Arc::clone(&lock), Arc::clone(&setup.persister));
+                labrt::thread::spawn(move || {
+                    sleep(ms(10));
+                    let _guard = lock.lock();
+                    disk.save(vec![1], vec![]);
+                });
+            }
+            StoreNode(Arc::new(Store { backup: setup.ends[0].clone(), data: Mutex::default() }))
+        });
+        faults.inject(Kind::SlowDisk.up_to(ms(60_000)), ms(60_000));
+        sleep(ms(2000));
+        panic!("no leader");
+    }
+    let report = report!(body);
+    assert_lines(&report, &["no leader", "while it is delayed by the test"]);
+    assert!(!report.contains("release the lock"), "{report}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::Scheduler;
 use super::activity::{describe_activity, file_and_line};
+use crate::is_framework;
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::thread_table::{Thread, ThreadTable, by_serial, cycle_from};
 
@@ -35,10 +36,11 @@ pub(super) fn describe(scheduler: &Scheduler, min_wait: u64) -> Option<String> {
         let Some(holder) = threads.get(holder) else { return true };
         !lock.waiters.iter().all(|waiter| are_idle_workers(waiter, holder, lock.taken_at))
     });
-    // In a full deadlock, even a clerk's lock is relevant.
+    // In a full deadlock, even a lock of a clerk or of the framework is relevant.
     if min_wait > 0 {
         let is_clerk = |holder: &&Thread| is_client_thread(holder, &scheduler.threads);
         locks.retain(|holder, _| !threads.get(holder).is_some_and(is_clerk));
+        locks.retain(|_, lock| !is_framework(lock.taken_at.file()));
     }
     let mut locks: Vec<(BlockedLock<'_>, u64)> =
         locks.into_values().map(|lock| with_longest_wait(scheduler, lock)).collect();
@@ -89,7 +91,7 @@ impl BlockedLock<'_> {
                 format!(
                     "{} holds a lock (taken at {taken_at}) while it {}",
                     holder.label(),
-                    describe_activity(holder)
+                    describe_holder(holder)
                 ),
                 suggest_fix(holder, &|serial| threads.get(&serial).copied()),
             ),
@@ -111,6 +113,21 @@ impl BlockedLock<'_> {
     }
 }
 
+/// Describes what the holder of a lock is doing.
+pub(super) fn describe_holder(holder: &Thread) -> String {
+    if is_delayed_by_test(holder) {
+        return "is delayed by the test".to_owned();
+    }
+    describe_activity(holder)
+}
+
+/// Whether the framework has put the thread to sleep, for example in a save on a slow disk.
+fn is_delayed_by_test(thread: &Thread) -> bool {
+    thread.operation == ThreadOperation::Sleep
+        && thread.call.is_none()
+        && is_framework(thread.site.file())
+}
+
 /// Suggests a fix if a lock's holder sleeps, or waits for a thread that needs the lock. `find`
 /// looks up a thread by its number.
 pub(super) fn suggest_fix<'a>(
@@ -120,6 +137,7 @@ pub(super) fn suggest_fix<'a>(
     let cycle = cycle_from(holder, find).unwrap_or_default();
     let is_wanted = cycle.last().and_then(|last| last.waits_for?.holder()).is_some();
     Some(match holder.operation {
+        _ if is_delayed_by_test(holder) => return None,
         ThreadOperation::Sleep if holder.call.is_none() => "release the lock before the sleep",
         _ if !is_wanted => return None,
         _ if holder.call.is_some() => {
