@@ -2,14 +2,28 @@
 
 use std::cell::RefCell;
 
+use crate::payload::Payload;
+
 labrt::thread_local! {
     static LAST_MESSAGE: RefCell<Option<String>> = RefCell::new(None);
+    static REQUEST: RefCell<Option<Payload>> = RefCell::new(None);
 }
 
 /// Describes the request that this thread is handling, or else the last reply that it received.
 /// Returns `None` unless the run is recorded, since only then are message contents kept.
 pub fn latest_message() -> Option<String> {
     labrt::trace::is_recorded().then(|| LAST_MESSAGE.with(|latest| latest.borrow().clone()))?
+}
+
+/// Returns the request that this thread is handling, if the run is recorded.
+#[doc(hidden)]
+pub fn handled_request() -> Option<Payload> {
+    labrt::trace::is_recorded().then(|| REQUEST.with(|request| request.borrow().clone()))?
+}
+
+pub(crate) fn record_request(description: String, payload: &Payload) {
+    REQUEST.with(|request| request.replace(Some(payload.clone())));
+    record(description);
 }
 
 pub(crate) fn record(message: String) {

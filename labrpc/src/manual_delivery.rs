@@ -216,7 +216,7 @@ impl Message {
         let to = route.server_id;
         trace::event(events::Deliver { to, call: *number, bytes: self.payload.size() });
         if let Some(request) = self.payload.describe_request(method, || caller_label.clone()) {
-            last_received::record(request);
+            last_received::record_request(request, &self.payload);
         }
         match server.answer(method, self.payload.clone()) {
             Ok(payload) if network.upgrade().is_some_and(|network| network.is_current(route)) => {

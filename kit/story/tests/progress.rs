@@ -549,7 +549,7 @@ fn sequence_numbers_of_different_clerks_are_not_merged() {
             run.call(
                 [0, 2],
                 "R.Go",
-                &format!(r#"{{"seq":{seq},"client":700000000000{id}}}"#),
+                &format!(r#"{{"seq":{seq},"client":765432190000{id}}}"#),
                 None,
             );
         }

@@ -148,7 +148,7 @@ fn the_prompt_goes_on_after_each_kind_of_mistake() {
         "last reply: S1 → S2 RequestVote reply",
         "the scenario dropped these calls: S2 → S0 RequestVote",
         "error: input:5: no `start` has `b`; did you mean `a`?",
-        "expected: a a\n    found:    a\n",
+        "expected: a, a\n    found:    a\n",
         "> list\nservers 3\nelect S0 by S1\nstart S0 a\nreplicate S0 to S1\n",
     ];
     check(run("play raft", "", input), 1, &parts);

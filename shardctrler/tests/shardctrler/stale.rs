@@ -25,6 +25,10 @@ impl Store for Clerk {
     fn describe_miss(&self, key: &str) -> String {
         format!("a query misses a join of gid {key}")
     }
+
+    fn describe_fetch(&self, key: &str) -> String {
+        format!("the server of gid {key} in the result of a query")
+    }
 }
 
 fn gid(key: &str) -> Gid {

@@ -22,7 +22,7 @@ caught!(
     broken(Mistake::ServesWhatItGaveAway),
     SEEDS,
     "get(\"",
-    "received nothing"
+    "but the value ends there"
 );
 caught!(
     serves_what_it_awaits,

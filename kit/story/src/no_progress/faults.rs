@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::step::{Fault, Parties};
+use record::step::{Fault, Parties, describe_fault};
 
 use super::{fmt_secs, server_list};
 
@@ -86,8 +86,8 @@ impl Faults {
     /// Turns one of the other faults on or off, and describes the change.
     fn toggle(&mut self, fault: Fault<'_>) -> Option<String> {
         let (name, on) = match fault {
-            Fault::Begin { kind, servers, others } => (fault_name(kind, servers, others), true),
-            Fault::End { kind, servers, others } => (fault_name(kind, servers, others), false),
+            Fault::Begin { kind, servers, others } => (describe_fault(kind, servers, others), true),
+            Fault::End { kind, servers, others } => (describe_fault(kind, servers, others), false),
             Fault::Unreliable { peer: None, on } => ("message loss".to_owned(), on),
             Fault::Unreliable { peer: Some(peer), on } => (format!("message loss at S{peer}"), on),
             Fault::Reordering { on } => ("reordering".to_owned(), on),
@@ -146,13 +146,5 @@ impl Faults {
             text += &format!("; faults now: {}", active.join(", "));
         }
         Some(text)
-    }
-}
-
-fn fault_name(kind: &str, servers: Parties, others: Parties) -> String {
-    if others == Parties::ALL {
-        format!("{kind} (affects {servers})")
-    } else {
-        format!("{kind} (between {servers} and {others})")
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
-use record::payload_text::fields;
+use record::payload_text::{NO_VALUE, fields};
 use record::progress::Messages;
 
 use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
@@ -184,10 +184,11 @@ fn abbreviate(value: &str) -> String {
 pub(super) fn reply_kind(json: &str) -> String {
     let mut kind = String::new();
     for (name, value) in fields(&payload::message(json)) {
-        let word = value.trim_matches('"');
+        let word = value.trim_matches(['"', '{', '}']);
         let is_variant =
             word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphabetic);
-        if matches!(value, "true" | "false" | "null") || is_variant && word.len() <= MAX_VARIANT_LEN
+        if matches!(value, "true" | "false" | NO_VALUE)
+            || is_variant && word.len() <= MAX_VARIANT_LEN
         {
             kind += &format!("{name}={word} ");
         } else if kind.is_empty() && name.starts_with(char::is_uppercase) {

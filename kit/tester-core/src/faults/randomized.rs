@@ -114,7 +114,7 @@ impl<'a> Walk<'a> {
     pub fn new(context: &Context) -> Self {
         Walk {
             context: context.clone(),
-            faults: context.faults().expect("the test has called Faults::new before its network"),
+            faults: context.faults().expect("the test must call Faults::new before its network"),
             clusters: Vec::new(),
             allowed_kinds: Kind::ALL.to_vec(),
             favoured_kinds: Vec::new(),

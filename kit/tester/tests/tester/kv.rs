@@ -369,7 +369,7 @@ fn non_linearizable_history_fails_the_test() {
     let Some(output) = run_with_stale_reads(ChildTest::new()) else { return };
     assert!(!output.passed());
     output
-        .assert_contains(&["    history is not linearizable\n    client ", " cannot be placed\n"]);
+        .assert_contains(&["    history is not linearizable\n    client ", ": no valid order of"]);
     let (_, rest) = output
         .stderr
         .split_once("info: wrote history visualization to ")

@@ -114,7 +114,7 @@ fn wrong_value_summary_shows_the_write_and_the_lost_message() {
         r#"the history of "k""#,
         r#"test → S0 Append ["k", "second"]"#,
         r#"S0: data["k"] "first" → "firstsecond""#,
-        r#"S0 → S1 Forward ["k", "second"] (never arrives)"#,
+        r#"S0 → S1 Forward ["k", "second"] (request lost)"#,
         r#"test → S1 Get "k" ⇒ "firstthird""#,
     ];
     assert_lines(&report, &steps);
@@ -179,7 +179,7 @@ fn the_last_state_of_a_locked_server_has_its_own_time() {
     fn body(ctx: &Context) {
         counts_then_sleeps(ctx, true);
     }
-    assert_lines(&report!(body), &["S2 at 1.000: count="]);
+    assert_lines(&report!(body), &["S2 at 1.000: (last known state) count="]);
 }
 
 /// S2 changes `first` while its description is locked: by another thread, or by the writer itself.
@@ -209,7 +209,7 @@ fn unobserved_change_is_not_blamed_on_later_lock() {
     fn body(ctx: &Context) {
         writes_while_locked(ctx, false);
     }
-    assert_lines(&report!(body), &["S2, in the steps until now", "first 0 → 1"]);
+    assert_lines(&report!(body), &["S2 has changed since the test last read", "first 0 → 1"]);
 }
 
 #[test]
@@ -261,7 +261,7 @@ fn never_returns(ctx: &Context) {
 
 #[test]
 fn timeout_summary_shows_the_wait_and_its_replies() {
-    let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× null"#];
+    let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× <no value>"#];
     assert_lines(&report!(never_returns), &steps);
 }
 
@@ -278,9 +278,9 @@ fn gets_a_duplicate(ctx: &Context) {
 #[test]
 fn a_duplicate_request_is_labelled() {
     let steps = [
-        r#"test → S0 Append ["k", "once"] ⇒ null"#,
+        r#"test → S0 Append ["k", "once"] ⇒ <no value>"#,
         r#"S0: data["k"] = "once""#,
-        r#"test → S0 Append ["k", "once"] ⇒ null (the network's copy of a request of 0.000"#,
+        "(the network's duplicate of a request sent at 0.000",
         r#"S0: data["k"] "once" → "onceonce""#,
     ];
     assert_lines(&report!(gets_a_duplicate), &steps);
@@ -295,8 +295,8 @@ fn only_a_relevant_requirement_is_printed() {
         misses_a_write(ctx);
     }
     let report = report!(body);
-    assert_eq!(report.matches("asks for more").count(), 1, "{report}");
-    assert_lines(&report, &["than the course: patience"]);
+    assert_eq!(report.matches("but this test does").count(), 1, "{report}");
+    assert_lines(&report, &["than MIT's tests: patience"]);
 }
 
 #[test]
@@ -399,9 +399,9 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
     assert_lines(&report, &["to run it again", "LAB_GREP="]);
     let after_bundle = report.lines().skip_while(|line| !line.starts_with("bundle ")).nth(1);
     assert!(after_bundle.unwrap().contains("timeline.html"), "{report}");
-    let lost = report.lines().find(|line| line.contains("(never arrives)")).unwrap().trim();
+    let lost = report.lines().find(|line| line.contains("(request lost)")).unwrap().trim();
     let found = run("LAB_GREP", r#""second"] ->"#).unwrap();
-    assert_lines(&found, &["2 matches", r#"⇒ null"#, lost]);
+    assert_lines(&found, &["2 matches", "⇒ <no value>", lost]);
     let write = found.lines().find(|line| line.contains(r#"| S0: data["k"] "first" →"#)).unwrap();
     let bundle = report.lines().find_map(|line| line.strip_prefix("bundle ")).unwrap();
     assert_lines(&std::fs::read_to_string(format!("{bundle}/story.txt")).unwrap(), &[write, lost]);
@@ -456,7 +456,7 @@ fn interrupts_a_save_of_the_second_service(ctx: &Context) {
 #[test]
 fn a_restart_names_its_interrupted_save_and_a_new_server_is_not_a_restart() {
     let report = report!(interrupts_a_save_of_the_second_service);
-    assert_lines(&report, &["(interrupted: saves its state)"]);
+    assert_lines(&report, &["(the crash happens while it saves its state)"]);
     assert!(!report.contains("S0 restarts") && !report.contains("first service"), "{report}");
 }
 

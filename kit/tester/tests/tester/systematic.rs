@@ -177,7 +177,7 @@ fn one_fault_of_each_kind_is_found_and_named() {
         ("death", &["stops forever"]),
     ] {
         let Some(failed) = run!(with_bug(bug)) else { return };
-        failed.assert_caught(&[&["the servers are wrong"], &["the fault is injected"], words]);
+        failed.assert_caught(&[&["the servers are wrong"], &["injects its fault at"], words]);
     }
 }
 
@@ -187,12 +187,12 @@ fn two_fault_bug_is_found_and_replayed() {
     let report = folder.path().join("report");
     let child = with_bug("pair").env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
     let Some(failed) = run!(child.env("LAB_CHECK", "1")) else { return };
-    failed.assert_contains(&["fault 1 is injected", "fault 2 is injected", "\nbundle "]);
+    failed.assert_contains(&["injects fault 1", "injects fault 2", "\nbundle "]);
     assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
 
     let replayed =
         run!(with_bug("pair").env("LAB_REPORT", &report).env("LAB_EDITS", replay_edits(&failed)));
-    replayed.unwrap().assert_caught(&[&["fault 2 is injected"]]);
+    replayed.unwrap().assert_caught(&[&["injects fault 2"]]);
     let lines = Vec::from_iter(record::line::read(&report, None).into_iter().flatten());
     let [found, again] = &lines[..] else { panic!("each process has one line: {lines:?}") };
     assert_eq!(found.edits.as_deref(), Some(replay_edits(&failed)));
@@ -221,7 +221,7 @@ fn copies_arrive_newest_first_and_also_after_a_restart() {
 fn a_stall_ends_when_the_workload_advances() {
     let Some(failed) = run!(with_bug("stall")) else { return };
     let step = ["when the first note is old", "when the workload is over"];
-    failed.assert_caught(&[&["the fault ends at "], &step]);
+    failed.assert_caught(&[&["ends its fault at "], &step]);
 }
 
 #[test]
