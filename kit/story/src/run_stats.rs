@@ -193,7 +193,8 @@ impl Run {
         let is_newer = |it: &Step| {
             it.call.as_ref().is_some_and(|it| it.caller == call.caller && it.since > call.since)
         };
-        self.steps.all[..index].iter().any(|step| is_newer(step) && step.text != own.text)
+        let mut earlier = self.steps.all.iter().filter(|step| step.t <= own.t);
+        earlier.any(|step| is_newer(step) && step.text != own.text)
     }
 
     pub(crate) fn representative(&self, index: usize) -> usize {
