@@ -276,8 +276,9 @@ impl fmt::Display for State {
         let vote = self.vote_id().map_or("none".to_owned(), |server| format!("S{server}"));
         let (base, last) = (self.log().base().index, self.log().last());
         let (commit, applied) = (self.commit_index, self.last_applied);
-        write!(f, "S{me} role={role} term={term} vote={vote} base={base} ")?;
-        write!(f, "last={}@{} commit={commit} applied={applied}", last.index, last.term)?;
+        write!(f, "S{me} role={role} term={term} vote={vote} snapshot_index={base} ")?;
+        write!(f, "last_index={} last_term={} ", last.index, last.term)?;
+        write!(f, "commit={commit} applied={applied}")?;
         let Role::Leader { peers } = &self.role else { return Ok(()) };
         let next: Vec<u64> = peers.iter().map(|peer| peer.next_index).collect();
         let matched: Vec<u64> = peers.iter().map(|peer| peer.match_index).collect();

@@ -55,8 +55,11 @@ pub(crate) fn build(
     lines.extend(view.printed_lines());
     lines.extend(view.format_outcome());
     if view.is_hang {
-        // A worker that polls sleeps between its calls, which does not explain the hang.
-        let stuck = threads.iter().filter(|(who, _)| !view.is_polling(*who)).map(|(_, line)| line);
+        // A worker that polls sleeps between its calls, which does not explain the hang. But if it
+        // has several threads, one may poll while another is deadlocked.
+        let is_idle =
+            |who: Who| view.is_polling(who) && threads.iter().filter(|it| it.0 == who).count() == 1;
+        let stuck = threads.iter().filter(|(who, _)| !is_idle(*who)).map(|(_, line)| line);
         lines.extend(BTreeSet::from_iter(stuck).into_iter().take(SHOWN_LINES).cloned());
     }
     if !are_watched() {

@@ -111,7 +111,8 @@ fn follower_failure_2B() {
         match h.submit(leader2, &Proposal::Int(104)) {
             None => fail!(
                 NoProgress { waiting: "a leader that takes a command" },
-                "leader rejected Start()\nS{leader2} has just led, so it must accept a command"
+                "leader rejected Start()\n\
+                 `state` of S{leader2} has just said that it leads, but its `start` returned None"
             ),
             Some((4, _)) => {}
             Some((index, _)) => {
@@ -189,7 +190,8 @@ fn fail_no_agree_2B() {
         match h.submit(leader, &Proposal::Int(20)) {
             None => fail!(
                 NoProgress { servers: [leader], waiting: "a leader that takes a command" },
-                "leader rejected Start()\nS{leader} has just led, so it must accept a command"
+                "leader rejected Start()\n\
+                 `state` of S{leader} has just said that it leads, but its `start` returned None"
             ),
             Some((2, _)) => {}
             Some((index, _)) => {
@@ -211,7 +213,8 @@ fn fail_no_agree_2B() {
         match h.submit(leader2, &Proposal::Int(30)) {
             None => fail!(
                 NoProgress { servers: [leader2], waiting: "a leader that takes a command" },
-                "leader2 rejected Start()\nS{leader2} has just led, so it must accept a command"
+                "leader2 rejected Start()\n\
+                 `state` of S{leader2} has just said that it leads, but its `start` returned None"
             ),
             Some((2..=3, _)) => {}
             Some((index, _)) => {
@@ -242,7 +245,8 @@ pub(crate) fn concurrent_starts(ctx: &Context, make: MakeRaft) {
     }
     fail!(
         NoProgress { waiting: "a stable term" },
-        "term changed too often: in each of {ATTEMPTS} attempts, although nothing failed"
+        "term changed too often\nin each of {ATTEMPTS} attempts without faults, the term \
+         changed or the leader's `start` returned None"
     );
 }
 
@@ -410,7 +414,8 @@ fn count_2B() {
         let Some(total2) = settled else {
             fail!(
                 NoProgress { waiting: "a stable term" },
-                "term changed too often: in each of {ATTEMPTS} attempts, although nothing failed"
+                "term changed too often\nin each of {ATTEMPTS} attempts without faults, the term \
+                 changed or the leader's `start` returned None"
             )
         };
 

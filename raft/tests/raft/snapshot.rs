@@ -114,7 +114,7 @@ pub(crate) fn check_log_size(h: &Harness) {
         fail!(
             TooCostly { found: size },
             "Log size too large: {size} bytes\n\
-             without its snapshot, a server must save less than {MAX_LOG_SIZE} bytes"
+             Raft's saved state, not counting the snapshot, must be under {MAX_LOG_SIZE} bytes"
         );
     }
 }

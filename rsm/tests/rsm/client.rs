@@ -128,8 +128,7 @@ impl Callers {
         ensure!(
             missing == 0,
             NoProgress { waiting: "the reply to a caller", found: missing },
-            "{missing} of {threads} callers have not returned in {limit:?}\n\
-             each call of `submit` must return a reply or NotLeader by now"
+            "{missing} of {threads} callers have not returned in {limit:?}"
         );
         results
     }

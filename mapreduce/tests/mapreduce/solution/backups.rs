@@ -39,8 +39,8 @@ fn simulated_backups_shorten_the_tail() {
         // the tail is 0.3 s: the map phase waits for one backup. The reduce phase waits
         // for none, because the slow worker still runs its map task and gets no reduce
         // task.
-        assert!((4.8..4.85).contains(&without), "the tail is {without} s, expected 4.8 to 4.85");
-        assert!((0.3..0.35).contains(&with), "the tail is {with} s, expected 0.3 to 0.35");
+        assert!((4.8..4.85).contains(&without), "{without}");
+        assert!((0.3..0.35).contains(&with), "{with}");
     });
 }
 
@@ -94,7 +94,7 @@ fn backups_shorten_the_tail() {
         let tail = |options| job(options).saturating_sub(REST);
         let without = tail(&["--reduces", "4", "--counters", "--no-backups"]);
         let with = tail(&["--reduces", "4", "--counters"]);
-        assert!(without >= 3 * with, "expected a third of {without:?} with backups, got {with:?}");
+        assert!(without >= 3 * with, "{without:?} without, {with:?} with backups");
     });
 }
 

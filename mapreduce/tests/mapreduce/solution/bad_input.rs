@@ -177,7 +177,7 @@ fn a_panic_that_quotes_its_record_is_truncated() {
             "{}",
             last.len()
         );
-        assert!(last.len() < 5000, "the last line has {} bytes, expected under 5000", last.len());
+        assert!(last.len() < 5000);
     });
 }
 
@@ -254,8 +254,8 @@ fn unsuitable_workers_are_refused() {
             "mrworker: this job runs jobcount, but this worker runs indexer\n"
         );
         assert_eq!(other.status.code(), Some(1));
-        coordinator.end_within(SOON * 2).assert_success("mrcoordinator");
-        first.end_within(SOON).assert_success("mrworker");
+        assert!(coordinator.end_within(SOON * 2).status.success());
+        assert!(first.end_within(SOON).status.success());
     });
 }
 

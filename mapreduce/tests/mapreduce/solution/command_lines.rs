@@ -65,9 +65,7 @@ fn a_socket_in_use_is_reported() {
         assert_eq!(ended.status.code(), Some(1));
         // The first coordinator still works.
         place.worker("wc").end_within(SOON);
-        if !first.has_ended() {
-            first.end_within(SOON).assert_success("mrcoordinator");
-        }
+        assert!(first.has_ended() || first.end_within(SOON).status.success());
     });
 }
 

@@ -73,10 +73,10 @@ fn a_second_job_in_a_folder_is_refused() {
         assert!(ended.stderr.contains(&holder), "{ended:?}");
 
         let workers = [place.worker(APP), place.worker(APP)];
-        first.end_within(LIMIT).assert_success("mrcoordinator");
+        assert!(first.end_within(LIMIT).status.success());
         assert_eq!(place.output(), expected(&place.inputs));
         for worker in workers {
-            worker.end_within(LIMIT).assert_success("mrworker");
+            assert!(worker.end_within(LIMIT).status.success());
         }
     });
 }
@@ -137,8 +137,8 @@ fn the_next_job_removes_the_files_of_a_killed_job() {
         fs::write(place.job().join(other), "x").expect("there is room");
         let second = coordinator(&place, &place.inputs);
         let worker = place.worker(APP);
-        second.end_within(LIMIT).assert_success("mrcoordinator");
-        worker.end_within(LIMIT).assert_success("mrworker");
+        assert!(second.end_within(LIMIT).status.success());
+        assert!(worker.end_within(LIMIT).status.success());
         assert_eq!(place.files("mr-").len(), 10);
         assert_eq!(place.output(), expected(&place.inputs));
     });

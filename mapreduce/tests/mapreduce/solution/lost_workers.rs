@@ -21,11 +21,7 @@ fn a_dead_coordinator_ends_its_workers() {
             assert_eq!(ended.stderr, "mrworker: the coordinator is gone\n");
             assert_eq!(ended.status.code(), Some(1));
         }
-        assert!(
-            begin.elapsed() < Duration::from_secs(2),
-            "the workers took {:?}, expected under 2s",
-            begin.elapsed()
-        );
+        assert!(begin.elapsed() < Duration::from_secs(2), "the workers took {:?}", begin.elapsed());
         assert_eq!(place.files("mr-out"), [""; 0]);
     });
 }
@@ -44,13 +40,9 @@ fn a_lost_worker_is_replaced_immediately() {
         let other = place.worker("jobcount");
         let begin = Instant::now();
         victim.kill();
-        coordinator.end_within(Duration::from_secs(30)).assert_success("mrcoordinator");
-        assert!(
-            begin.elapsed() < Duration::from_secs(8),
-            "the job took {:?}, expected under 8s",
-            begin.elapsed()
-        );
-        other.end_within(Duration::from_secs(2)).assert_success("mrworker");
+        assert!(coordinator.end_within(Duration::from_secs(30)).status.success());
+        assert!(begin.elapsed() < Duration::from_secs(8), "the job took {:?}", begin.elapsed());
+        assert!(other.end_within(Duration::from_secs(2)).status.success());
         assert_eq!(place.output(), ["a 2"]);
     });
 }

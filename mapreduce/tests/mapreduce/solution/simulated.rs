@@ -79,8 +79,10 @@ fn simulated_false_reports() {
         run(ctx, &simulated, "wc");
         liar.join();
         let status = simulated.ledger.lock().status();
-        let (counted, sent) = (status.failures_total, answered.load(Relaxed));
-        assert!(counted >= sent, "the status counts {counted} failures after {sent} false reports");
+        assert!(
+            status.failures_total >= answered.load(Relaxed),
+            "the status counts each false report"
+        );
     });
 }
 

@@ -215,8 +215,8 @@ fn slow_visitors_do_not_affect_the_job() {
         while status(&address)["phase"] != "done" {
             thread::sleep(Duration::from_millis(500));
         }
-        coordinator.end_within(LIMIT).assert_success("mrcoordinator");
-        worker.end_within(LIMIT).assert_success("mrworker");
+        assert!(coordinator.end_within(LIMIT).status.success());
+        assert!(worker.end_within(LIMIT).status.success());
         assert_same(&place.output(), &place.reference("wc"));
     });
 }

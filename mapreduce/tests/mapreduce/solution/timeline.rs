@@ -44,8 +44,8 @@ fn the_timeline_of_a_job_has_all_its_steps() {
         let facts = fs::read_to_string(folder.join("bundle.json")).expect("the file exists");
         assert!(facts.contains("the coordinator was killed"), "as long as the job runs: {facts}");
         let worker = place.worker("jobcount");
-        coordinator.end_within(LIMIT).assert_success("mrcoordinator");
-        worker.end_within(LIMIT).assert_success("mrworker");
+        assert!(coordinator.end_within(LIMIT).status.success());
+        assert!(worker.end_within(LIMIT).status.success());
         let steps = steps(&folder.join("trace.jsonl"));
         assert_eq!(steps[..3], ["joins", "begins", "lost"]);
         assert_eq!(steps.iter().filter(|&step| step == "done").count(), 1 + 10);
@@ -68,8 +68,7 @@ fn a_job_continues_without_its_timeline() {
             let coordinator = place.coordinator_with(&["--timeline", folder]);
             let worker = place.worker("wc");
             let ended = coordinator.end_within(LIMIT);
-            ended.assert_success("mrcoordinator");
-            worker.end_within(LIMIT).assert_success("mrworker");
+            assert!(ended.status.success() && worker.end_within(LIMIT).status.success());
             let begin = format!("mrcoordinator: --timeline {folder}: the job has no timeline: ");
             assert!(ended.stderr.starts_with(&begin), "{}", ended.stderr);
             assert_eq!(ended.stderr.lines().count(), 1);

@@ -9,14 +9,12 @@ pub(super) fn possible<'a>(causes: impl IntoIterator<Item = &'a str>) -> String 
     causes.into_iter().fold("possible causes:".to_owned(), |text, cause| text + "\n- " + cause)
 }
 
-/// Returns the possible causes of two leaders in one term. `is_from_start` says that only `start`
-/// has shown one of them as a leader.
-pub(super) fn of_two_leaders(is_from_start: bool) -> String {
-    let start =
-        is_from_start.then_some("`start` accepts a command although its server does not lead");
-    possible(start.into_iter().chain([
+/// Returns the possible causes of two leaders in one term.
+pub(super) fn of_two_leaders() -> String {
+    possible([
         "a server votes twice in a term: it clears its vote, or loses it in a restart",
         "a candidate counts a vote of an earlier term, counts a vote twice, or needs no majority",
         "a server takes over a later term, but still acts as the leader",
-    ]))
+        "`start` accepts a command although its server does not lead",
+    ])
 }

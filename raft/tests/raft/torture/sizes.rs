@@ -37,7 +37,7 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     h.cluster().crash(2);
     h.one(COMMAND.to_owned(), 2, true);
     // S2 gets no entries. So it cannot win an election, and votes for S0 and S1 in turn.
-    stage.faults.lose_requests(|request| String::from_utf8_lossy(request.bytes).contains(COMMAND));
+    stage.faults.lose_requests(|request| contains(request.bytes, COMMAND));
     for turn in 0..2 * TERMS {
         ctx.set_limit(ctx.elapsed() + 3 * CATCH_UP);
         h.cluster().crash(1 - turn % 2);
@@ -48,7 +48,7 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
         // A leader may save the entry only with its next heartbeat.
         for _ in 0..MAX_SAVE_PAUSES {
             stage.run(ms(50));
-            if String::from_utf8_lossy(&h.cluster().raft_state_of(leader)).contains(&command) {
+            if contains(&h.cluster().raft_state_of(leader), &command) {
                 break;
             }
         }
@@ -83,6 +83,10 @@ pub(crate) fn lossy_backtracking(ctx: &Context, make: MakeRaft) {
     }
     ctx.cover("one leader backtracks through many terms", h.state(1) == before);
     stage.heal();
+}
+
+fn contains(bytes: &[u8], text: &str) -> bool {
+    bytes.windows(text.len()).any(|part| part == text.as_bytes())
 }
 
 /// A server misses empty and large commands. It gets them as entries, or in a snapshot of more

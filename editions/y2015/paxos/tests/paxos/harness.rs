@@ -253,7 +253,7 @@ impl Group {
         });
         fail!(
             NoProgress { index: seq, expected: wanted, found: decided, servers },
-            "too few peers know the decision of instance {seq}: {decided} peers know it, but the \
+            "too few peers know the decision of instance {seq}: {decided} of the peers, but the \
              test needs {wanted}\nit is pending at the peers {servers:?}"
         );
     }
@@ -272,8 +272,8 @@ impl Group {
         ensure!(
             decided <= max,
             Violation { index: seq, expected: max, found: decided },
-            "too many peers know the decision of instance {seq}: {decided} peers know it, but at \
-             most {max} may"
+            "too many peers know the decision of instance {seq}: {decided} of the peers, but at \
+             most {max} may know it"
         );
     }
 

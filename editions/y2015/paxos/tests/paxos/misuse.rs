@@ -57,7 +57,7 @@ fn starting_a_forgotten_instance_has_no_effect() {
             group.cluster().network().total_count(),
             before,
             TooCostly,
-            "the total of calls, which `start` of a forgotten instance must not raise"
+            "the number of calls after `start` of a forgotten instance"
         );
     });
 }

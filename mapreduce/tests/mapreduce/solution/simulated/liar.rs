@@ -116,8 +116,7 @@ impl Liar {
         };
         let reply = self.client.report(&ReportArgs { member, task, attempt, outcome });
         self.answered.fetch_add(u64::from(reply.is_some()), Relaxed);
-        let is_accepted = matches!(reply, Some(Ok(ReportReply { accepted: true, .. })));
-        assert!(!is_accepted, "the coordinator accepted a false report");
+        assert!(!matches!(reply, Some(Ok(ReportReply { accepted: true, .. }))), "a lie counts");
     }
 
     fn report_crash(&self) {
@@ -126,9 +125,6 @@ impl Liar {
         let report = CrashReport { member, task, attempt, crashed, record: Some(0) };
         let reply = self.client.report_crash(&report);
         self.answered.fetch_add(u64::from(reply.is_some()), Relaxed);
-        assert!(
-            !matches!(reply, Some(Ok(_))),
-            "the coordinator accepted a false report of a crash"
-        );
+        assert!(!matches!(reply, Some(Ok(_))), "a lie counts");
     }
 }

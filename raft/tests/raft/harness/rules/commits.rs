@@ -13,6 +13,7 @@ pub(super) fn a_restart_commits_within_the_log(_: &Memory, step: &Step, _: &Serv
 /// A commit that obeys rule 5 can still contradict an earlier one. The check of that earlier commit
 /// has passed, for example, if the views of the peers were locked.
 pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
+    let Err(broken) = agrees_with_earlier_commits(memory, step) else { return Ok(()) };
     let after = step.after();
     let own = (after.commit_index, after.term);
     let is_latest = after.is_leader && memory.leaders.keys().next_back() == Some(&after.term);
@@ -20,8 +21,7 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
     if !is_latest || !after.has(own) || copies.count() < servers.majority() {
         return Ok(());
     }
-    let advice = ". A majority has its entry, so suspect the earlier commit (rules 4 and 5)";
-    agrees_with_earlier_commits(memory, step, advice)
+    Err(broken.or_hint("a majority has the new entry, so the earlier commit is probably wrong"))
 }
 
 pub(super) fn a_leader_commits_with_a_majority(
@@ -31,7 +31,7 @@ pub(super) fn a_leader_commits_with_a_majority(
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
-    agrees_with_earlier_commits(memory, step, "")?;
+    agrees_with_earlier_commits(memory, step)?;
     let Some(entry @ (index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let holders = holders(servers, entry, servers.majority());
     if holders.len() >= servers.majority() {
@@ -47,8 +47,7 @@ pub(super) fn a_leader_commits_with_a_majority(
     Err(step.broke(text).or("raft-2b:14", false_success))
 }
 
-/// Blames a follower's handler if its request has the first entry that the follower lacks. The logs
-/// match before this entry, so the handler had no reason to reject the request.
+/// Blames a follower's handler if its request has the first entry that the follower lacks.
 fn unstored_entry(memory: &Memory, leader: &View, reply: &Step) -> Option<Broken> {
     let follower = reply.after();
     let index = follower.first_difference(leader);
@@ -69,8 +68,9 @@ pub(super) fn a_follower_commits_what_is_committed(
     let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
     // The views do not show up to which index a follower has compared the logs.
-    let advice = ". If it has accepted a request that reaches this index, see also rule 2";
-    agrees_with_earlier_commits(memory, step, advice)?;
+    let hint =
+        "if this step accepts a request, check also that it compares `prev_log_term` (rule 2)";
+    agrees_with_earlier_commits(memory, step).map_err(|broken| broken.or_hint(hint))?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);
     if !leader.is_some_and(|leader| leader.end.is_some() && servers.is_known(leader.server)) {
@@ -90,14 +90,14 @@ fn is_within_the_log(step: &Step) -> Verdict {
     Err(lacks_entries(step, text))
 }
 
-fn agrees_with_earlier_commits(memory: &Memory, step: &Step, advice: &str) -> Verdict {
+fn agrees_with_earlier_commits(memory: &Memory, step: &Step) -> Verdict {
     let Some((before, after)) = step.change() else { return Ok(()) };
     let entries = after.entries_from(before.commit_index + 1);
     for (index, term) in entries.take_while(|&(index, _)| index <= after.commit_index) {
         if let Some(committed) = memory.committed_at(index).filter(|&its| its != term) {
             return Err(step.broke(format!(
                 "it commits entry {index} of term {term}, but the committed entry at this index is \
-                 of term {committed}{advice}"
+                 of term {committed}"
             )));
         }
     }

@@ -153,14 +153,9 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
     }
     let candidacy = memory.servers[me].candidacies.get(&term);
     let reply = candidacy.and_then(|candidacy| servers.latest_reply(candidacy.time(), &voters));
-    // All servers run the same handler. If one has stored a vote for a peer, that code works.
-    let stores_votes =
-        memory.servers.iter().enumerate().any(|(voter, past)| {
-            past.votes.values().flatten().any(|&candidate| candidate != voter)
-        });
     let is_behind = reply.is_some_and(|reply| reply.after().term < term);
     let false_vote = reply
-        .filter(|reply| !stores_votes && (is_behind || reply.after().voted_for.is_none()))
+        .filter(|reply| is_behind || reply.after().voted_for.is_none())
         .map(|reply| reply.broke("this handler may have granted a vote that it has not stored"));
     let broken = step.broke(match voters.is_empty() {
         true => format!("it leads term {term}, in which nobody has voted for it"),

@@ -165,11 +165,10 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
 fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     for (seq, value) in new_decisions(step) {
         if let Some((first, peer)) = decision(memory, seq).filter(|(first, _)| first != value) {
-            let text = format!(
-                "it decides {value:?}, but S{peer} has decided {first:?}. If this step only stores \
-                 a proposer's result, check how that proposer chose its value (rule 4)"
-            );
-            return Err(broke(step, seq, &text));
+            let text = format!("it decides {value:?}, but S{peer} has decided {first:?}");
+            let hint =
+                "if this step only stores a proposer's result, check that proposer (rules 4 and 5)";
+            return Err(broke(step, seq, &text).or_hint(hint));
         }
     }
     Ok(())
