@@ -10,5 +10,5 @@ use crate::Context;
 pub fn wait_out_outage(context: &Context) {
     let outage = Duration::from_secs(if labrt::clock() == Clock::Virtual { 65 } else { 10 });
     context.set_limit(context.elapsed() + outage + Duration::from_secs(120));
-    context.step("outage", format!("waits for {outage:?}"), || labrt::thread::sleep(outage));
+    context.step("outage", format!("lets {outage:?} pass"), || labrt::thread::sleep(outage));
 }

@@ -36,11 +36,10 @@ use std::fmt::Debug;
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
-use tester::for_suites::{Shared, note_without_key};
+use tester::for_suites::note_without_key;
 use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure_eq, fail, finding};
 
-use crate::history::in_order;
-use crate::model::{Call, check_changes_with, next_changes};
+use crate::model::{Call, check_changes};
 
 /// The number of servers of the controller in the course's tests.
 pub(crate) const SERVERS: usize = 3;
@@ -101,75 +100,55 @@ impl<E: Debug> Outcome for Result<(), E> {
 }
 
 /// A clerk of this crate.
-pub(crate) struct Clerk {
-    clerk: shardctrler::Clerk,
-    /// The changes that the clerk has sent, by the newest configuration that it had seen.
-    sent: Shared<BTreeMap<u64, Vec<Call>>>,
-}
+pub(crate) struct Clerk(shardctrler::Clerk);
 
 impl Clerk {
     /// Makes a clerk that calls the servers through these ends.
     pub(crate) fn new(ends: Vec<ClientEnd>) -> Self {
-        Clerk { clerk: shardctrler::Clerk::new(ends), sent: Shared::new([(0, Vec::new())].into()) }
+        Clerk(shardctrler::Clerk::new(ends))
     }
 
     /// Adds groups.
     #[track_caller]
     pub(crate) fn join(&self, groups: &Groups) {
         let change = Call::Join(groups.clone());
-        self.send(&change, || self.clerk.join(groups)).expect_done(&change);
+        note_without_key(true, format_args!("{change}"), || self.0.join(groups))
+            .expect_done(&change);
     }
 
     /// Removes groups.
     #[track_caller]
     pub(crate) fn leave(&self, gids: &[Gid]) {
         let change = Call::Leave(gids.to_vec());
-        self.send(&change, || self.clerk.leave(gids)).expect_done(&change);
+        note_without_key(true, format_args!("{change}"), || self.0.leave(gids))
+            .expect_done(&change);
     }
 
     /// Adds groups that are present. The controller may refuse this.
     pub(crate) fn join_again(&self, groups: &Groups) {
-        self.send(&Call::Join(groups.clone()), || self.clerk.join(groups)).allow_refusal();
+        let gids = groups.keys();
+        note_without_key(true, format_args!("join({gids:?})"), || self.0.join(groups))
+            .allow_refusal();
     }
 
     /// Removes groups that have left. The controller may refuse this.
     pub(crate) fn leave_again(&self, gids: &[Gid]) {
-        self.send(&Call::Leave(gids.to_vec()), || self.clerk.leave(gids)).allow_refusal();
+        note_without_key(true, format_args!("leave({gids:?})"), || self.0.leave(gids))
+            .allow_refusal();
     }
 
     /// Gives a shard to a group.
     #[track_caller]
     pub(crate) fn move_shard(&self, shard: usize, gid: Gid) {
         let change = Call::Move { shard, gid };
-        self.send(&change, || self.clerk.move_shard(shard, gid)).expect_done(&change);
+        note_without_key(true, format_args!("{change}"), || self.0.move_shard(shard, gid))
+            .expect_done(&change);
     }
 
     /// Returns the configuration with this number, or the newest one if there
     /// is no such configuration.
     pub(crate) fn query(&self, num: Option<u64>) -> Config {
-        let config =
-            note_without_key(false, format_args!("query({num:?})"), || self.clerk.query(num));
-        if num.is_none() {
-            self.sent.with(|sent| _ = sent.entry(config.num).or_default());
-        }
-        config
-    }
-
-    fn send<T: Debug>(&self, change: &Call, call: impl FnOnce() -> T) -> T {
-        self.sent.with(|sent| {
-            sent.values_mut().next_back().expect("`new` adds an entry").push(change.clone());
-        });
-        note_without_key(true, format_args!("{change}"), call)
-    }
-
-    /// Returns this clerk's [`next_changes`], unless other clerks have made changes meanwhile.
-    fn changes_after(&self, list: &[Config]) -> Option<Vec<Call>> {
-        let (sent, num) = (self.sent.get(), list.last()?.num);
-        let (&first, changes) = sent.range(..=num).next_back()?;
-        let &last = sent.keys().find(|&&seen| seen > num)?;
-        let start = list.iter().position(|config| config.num == first)?;
-        let is_alone = last - first <= changes.len() as u64;
-        is_alone.then(|| next_changes(&list[start..], &in_order(changes)))
+        note_without_key(false, format_args!("query({num:?})"), || self.0.query(num))
     }
 }
 
@@ -238,8 +217,7 @@ pub(crate) fn blame(clerk: &Clerk, since: u64, last: &Config, symptom: &str) -> 
     // Limit the number of queries, because `last.num` may be wrong and huge.
     let nums = since.max(last.num.saturating_sub(100))..last.num;
     let list = Vec::from_iter(nums.map(|num| clerk.query(Some(num))).chain([last.clone()]));
-    let requests = |earlier: &[Config]| clerk.changes_after(earlier).unwrap_or_default();
-    check_changes_with(&list, &format!("{symptom}\n"), requests);
+    check_changes(&list, &format!("{symptom}\n"));
     let owners = last.shards;
     fail!(WrongResult { index: last.num, found: owners }, "{symptom}\nowners {owners:?}")
 }

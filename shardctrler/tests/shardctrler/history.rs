@@ -5,16 +5,10 @@ use shardctrler::Config;
 use tester::{CheckResult, Context, Finding, ensure_eq, fail};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
-use crate::model::{Call, Controller, check_changes_with, next_changes};
+use crate::model::{Call, Controller, check_changes_with};
 
 /// The calls of some clients, with what the queries returned.
 pub(crate) type History = Vec<Operation<Call, Option<Config>>>;
-
-/// Returns the history of changes that one clerk has made, one after the other.
-pub(crate) fn in_order(changes: &[Call]) -> History {
-    let operation = |(call, input)| Operation { client: 0, input, call, output: None, ret: call };
-    (0..).zip(changes.iter().cloned()).map(operation).collect()
-}
 
 /// A client whose calls are recorded.
 pub(crate) struct Client {
@@ -105,7 +99,7 @@ fn check_list(list: &[Config], history: &History) {
             );
         }
     }
-    check_changes_with(list, "", |earlier| next_changes(earlier, history));
+    check_changes_with(list, "", history);
 }
 
 /// Checks a history.

@@ -100,43 +100,14 @@ fn groups_after(before: &Config, change: &Call) -> Groups {
     groups
 }
 
-/// Returns the changes that can be next after the configurations in `list`. `history` has all
-/// changes since the first of them. Returns none if the changes do not explain the list.
-pub(crate) fn next_changes(list: &[Config], history: &History) -> Vec<Call> {
-    // A change with the flag need not create a configuration, such as a move to the shard's owner.
-    let changes = history.iter().filter(|it| !matches!(it.input, Call::Query(_)));
-    let mut open = Vec::from_iter(changes.map(|it| (it, false)));
-    open.sort_by_key(|(it, _)| it.call);
-    for (i, before) in list.iter().enumerate() {
-        let mut next = Vec::new();
-        let mut earliest_return = i64::MAX;
-        for (change, is_optional) in &mut open {
-            if change.call > earliest_return {
-                break;
-            }
-            next.push(*change);
-            *is_optional |= leads_to(before, &change.input, before);
-            if !*is_optional {
-                earliest_return = earliest_return.min(change.ret);
-            }
-        }
-        let Some(after) = list.get(i + 1) else {
-            return next.iter().map(|it| it.input.clone()).collect();
-        };
-        // A move that also removes a group can pass `check_change`, and must not end the search.
-        let only_shards = Config { groups: before.groups.clone(), ..after.clone() };
-        let is_one_move = moves(before, after) == 1;
-        next.retain(|it| match it.input {
-            Call::Move { .. } if is_one_move => leads_to(before, &it.input, &only_shards),
-            _ => leads_to(before, &it.input, after),
-        });
-        let Some(&made) = next.first() else { break };
-        // If two concurrent changes fit, both stay open.
-        if next.get(1).is_none_or(|other| other.call > made.ret) {
-            open.retain(|(it, _)| it.call != made.call && it.ret > made.call);
-        }
-    }
-    Vec::new()
+/// Returns the change that has made configuration `num` of `count`, or `None` if this is uncertain.
+/// By rule 1 it is the `num`-th change, unless changes overlap or, for example, one has run twice.
+fn request_of(history: &History, count: usize, num: usize) -> Option<&Call> {
+    let mut changes = Vec::from_iter(history.iter().filter(|it| it.output.is_none()));
+    changes.sort_by_key(|it| it.call);
+    let change = *changes.get(num - 1)?;
+    let overlapping = changes.iter().filter(|it| it.call <= change.ret && change.call <= it.ret);
+    (changes.len() + 1 == count && overlapping.count() == 1).then_some(&change.input)
 }
 
 /// Checks what holds between two configurations, whichever call has made the change.
@@ -154,21 +125,15 @@ pub(crate) fn check_change(before: &Config, after: &Config) -> Result<(), String
     }
 }
 
-/// Like [`check_changes_with`], if the test's requests are unknown.
+/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
 #[track_caller]
-#[allow(dead_code, reason = "for mine.rs")]
 pub(crate) fn check_changes(list: &[Config], symptom: &str) {
-    check_changes_with(list, symptom, |_| Vec::new());
+    check_changes_with(list, symptom, &History::new());
 }
 
-/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
-/// `requests` gets the configurations before that one, and returns their [`next_changes`].
+/// Like [`check_changes`], but also names the request. `list` begins with configuration 0.
 #[track_caller]
-pub(crate) fn check_changes_with(
-    list: &[Config],
-    symptom: &str,
-    requests: impl Fn(&[Config]) -> Vec<Call>,
-) {
+pub(crate) fn check_changes_with(list: &[Config], symptom: &str, history: &History) {
     for (i, (before, after)) in list.iter().zip(&list[1..]).enumerate() {
         if let Err(rule) = check_change(before, after) {
             let moved = (0..N_SHARDS).find(|&it| before.shards[it] != after.shards[it]);
@@ -176,7 +141,7 @@ pub(crate) fn check_changes_with(
                 WrongResult { index: after.num, shard: moved.unwrap_or(0), found: after.shards },
                 "{symptom}configuration {} breaks {}",
                 after.num,
-                comparison(before, after, rule, requests(&list[..=i]))
+                comparison(before, after, rule, request_of(history, list.len(), i + 1))
             );
         }
     }
@@ -184,32 +149,24 @@ pub(crate) fn check_changes_with(
 
 /// Returns the broken rule, and the lines that compare a configuration with the one before it.
 /// `rule` comes from [`check_change`], which takes each change of the groups for a join or a leave.
-fn comparison(before: &Config, after: &Config, rule: String, mut requests: Vec<Call>) -> String {
+fn comparison(before: &Config, after: &Config, rule: String, request: Option<&Call>) -> String {
     let mut lines = vec![rule];
-    let is_move = |call: &Call| matches!(call, Call::Move { .. });
-    let fits = |call: &Call| groups_after(before, call) == after.groups;
-    let mut is_rebalanced = before.groups != after.groups;
-    if is_rebalanced {
-        if requests.is_empty() {
-            lines[0] += " (if the request was a move: rule 5, because the groups change)";
-        } else if requests.iter().any(fits) {
-            requests.retain(fits);
-        } else {
-            is_rebalanced = false;
-            lines[0] = if requests.iter().all(is_move) {
-                "rule 5: a move changes only one shard, and must not add or remove a group".into()
-            } else {
-                "rule 1: its groups are not the result of the next request".into()
-            };
+    if let Some(call) = request {
+        let (expected, found) = (groups_after(before, call), &after.groups);
+        let mut gids = expected.keys().chain(found.keys());
+        if matches!(call, Call::Move { .. }) {
+            lines[0] =
+                "rule 5: a move changes only one shard, and must not add or remove a group".into();
+        } else if let Some(gid) = gids.find(|&gid| expected.get(gid) != found.get(gid)) {
+            let (expected, found) = (expected.get(gid), found.get(gid));
+            lines[0] =
+                format!("rule 1: groups.get(&{gid}): expected {expected:?}, found {found:?}");
         }
-    }
-    if !requests.is_empty() {
-        let names = Vec::from_iter(requests.iter().map(Call::to_string)).join(" or ");
-        lines.push(format!("the test's request after configuration {} was {names}", before.num));
+        lines.push(format!("the test's request after configuration {} was {call}", before.num));
     }
     for (verb, with, without) in [("added", after, before), ("removed", before, after)] {
         let gids = Vec::from_iter(with.groups.keys().filter(|it| !without.groups.contains_key(it)));
-        if !gids.is_empty() && (requests.is_empty() || !is_rebalanced) {
+        if !gids.is_empty() && matches!(request, None | Some(Call::Move { .. })) {
             lines.push(format!("the controller has {verb} the groups {gids:?}"));
         }
     }
@@ -229,7 +186,7 @@ fn comparison(before: &Config, after: &Config, rule: String, mut requests: Vec<C
     }
     // If the result is uneven, fewer moves need not make it better.
     let is_even = check_balance(after, after).is_ok();
-    if is_rebalanced && is_even && !needless.is_empty() {
+    if before.groups != after.groups && is_even && !needless.is_empty() {
         lines.push(format!("{} did not need to move", needless.join(" or ")));
     }
     lines.join("\n")
@@ -303,9 +260,8 @@ mod tests {
             assert!(error.starts_with(&format!("rule {expected}")), "{error}");
         }
         let join = Call::Join([(3, vec![])].into());
-        let compare = |shards| {
-            comparison(&before, &config(shards, &[1, 2, 3]), String::new(), vec![join.clone()])
-        };
+        let compare =
+            |shards| comparison(&before, &config(shards, &[1, 2, 3]), String::new(), Some(&join));
         let text = compare([1, 1, 1, 1, 3, 3, 2, 2, 2, 3]);
         for part in ["was join([3])", "1: 7→4, 2: 3→3, 3: 0→3", "shard 9 (2→3) did not need"]
         {
@@ -317,14 +273,30 @@ mod tests {
 
     #[test]
     #[cfg_attr(false, ignore = "in a workspace")]
-    fn a_move_that_removes_a_group_breaks_rule_5() {
-        let list = vec![config([1, 1, 1, 1, 1, 1, 1, 2, 2, 3], &[1, 2, 3]); 2];
-        let moves = [(0, 1), (9, 1)].map(|(shard, gid)| Call::Move { shard, gid });
-        let history = crate::history::in_order(&[&moves[..], &[Call::Leave(vec![3])]].concat());
-        let after = config([1, 1, 1, 1, 1, 1, 1, 2, 2, 1], &[1, 2]);
-        let rule = check_change(&list[1], &after).unwrap_err();
-        let text = comparison(&list[1], &after, rule, next_changes(&list, &history));
+    fn the_request_decides_the_rule() {
+        let before = config([1, 1, 1, 1, 1, 1, 1, 2, 2, 3], &[1, 2, 3]);
+        let compare = |gids: &[Gid], request: Option<&Call>| {
+            let after = config([1, 1, 1, 1, 1, 1, 1, 2, 2, 1], gids);
+            comparison(&before, &after, "rule 3".into(), request)
+        };
+        let text = compare(&[1, 2], Some(&Call::Move { shard: 9, gid: 1 }));
         assert!(text.starts_with("rule 5: "), "{text}");
         assert!(text.contains("was move_shard(9, 1)\nthe controller has removed"), "{text}");
+        let text = compare(&[1, 2, 3], Some(&Call::Leave(vec![3])));
+        assert!(text.starts_with("rule 1: groups.get(&3): expected None, found Some"), "{text}");
+        let text = compare(&[1, 2], None);
+        assert!(text.starts_with("rule 3\nthe controller has removed the groups [3]"), "{text}");
+    }
+
+    #[test]
+    #[cfg_attr(false, ignore = "in a workspace")]
+    fn only_a_certain_request_is_named() {
+        let history = Vec::from([(4, 5), (0, 2), (1, 3)].map(|(call, ret)| {
+            let input = Call::Move { shard: call as usize, gid: 1 };
+            porcupine::Operation { client: 0, input, call, output: None, ret }
+        }));
+        assert!(matches!(request_of(&history, 4, 3), Some(Call::Move { shard: 4, .. })));
+        assert!(request_of(&history, 4, 2).is_none(), "the first two moves overlap");
+        assert!(request_of(&history, 5, 3).is_none(), "a move has run twice");
     }
 }

@@ -5,7 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::sync::Mutex;
 use tester::Net;
-use tester::clients::{Store, WaitingCalls, check_outages, check_reads_at_old_leaders};
+use tester::clients::{
+    Store, WRONG_REPLY_HINT, WaitingCalls, check_outages, check_reads_at_old_leaders,
+};
 use tester::faults::Faults;
 
 use crate::harness::{Clerk, Gid, controller, groups, make_clerk, reference};
@@ -86,6 +88,8 @@ fn waiting_calls_X() {
         }
         let history = std::mem::take(&mut *history.lock());
         check_history(ctx, &cluster, history);
+        // Only the linearizability check after the run gets this hint. A wrong balance fails above.
+        ctx.hint(WRONG_REPLY_HINT);
     });
 }
 

@@ -29,7 +29,7 @@ pub(crate) mod value_format;
 
 pub use client::Client;
 #[doc(hidden)]
-pub use deposed_leader::WaitingCalls;
+pub use deposed_leader::{WRONG_REPLY_HINT, WaitingCalls};
 pub use harness::Harness;
 pub use history::{Calls, RecordedCall};
 pub use history_page::{CheckedPage, Frame};

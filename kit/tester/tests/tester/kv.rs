@@ -302,7 +302,7 @@ caught!(
     },
     (),
     1,
-    "a query misses a join of gid 1 that had returned before",
+    "a query misses a join of gid 1 that had returned before: expected \"old\", received no value",
     "replies with success after its timeout"
 );
 

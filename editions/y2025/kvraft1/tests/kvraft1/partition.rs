@@ -75,15 +75,16 @@ fn one_partition_4B() {
 
         ctx.next_part("Test: completion after heal (4B)");
         h.cluster().connect_living();
+        let healed = labrt::time::peek();
         writer.connect(h.all());
         reader.connect(h.all());
         sleep(ELECTION_TIMEOUT);
-        let limit = ELECTION_TIMEOUT + HEAL_TIMEOUT;
         let written = written.recv_timeout(HEAL_TIMEOUT);
         ensure!(
             read.recv_timeout(HEAL_TIMEOUT).is_ok(),
             NoProgress { key: "1", waiting: "the reply to a get" },
-            "Get did not complete within {limit:?} after the partition ended"
+            "Get did not complete within {:.1?} after the partition ended",
+            labrt::time::peek() - healed
         );
         client.check(
             "1",
@@ -91,7 +92,8 @@ fn one_partition_4B() {
             written.unwrap_or_else(|_| {
                 fail!(
                     NoProgress { key: "1", waiting: "the reply to a put" },
-                    "Put did not complete within {limit:?} after the partition ended"
+                    "Put did not complete within {:?} after the partition ended",
+                    ELECTION_TIMEOUT + HEAL_TIMEOUT
                 )
             }),
         );

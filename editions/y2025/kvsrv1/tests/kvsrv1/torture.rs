@@ -91,7 +91,7 @@ fn locks(ctx: &Context, make: MakeServer) {
                     holders[at].fetch_add(1, Relaxed),
                     0,
                     Violation,
-                    "two clients acquired the lock; other holders when acquire() returned"
+                    "two clients acquired the lock; the number of other holders"
                 );
             }
             let is_slow = (number, round) == (0, slow_round);

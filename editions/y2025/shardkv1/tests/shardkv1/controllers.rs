@@ -16,7 +16,7 @@ use shardkv1::shardcfg::GID_1;
 use tester::versioned::Writers;
 use tester::{Context, Helper, Net, ensure, ensure_eq};
 
-use crate::harness::{Controller, Gid, Harness, MakeServer, Table, ms, reference};
+use crate::harness::{Controller, Gid, Harness, MakeServer, PAUSE, Table, ms, reference};
 
 /// How long a change may take when all groups are up again.
 const TIMEOUT: Duration = Duration::from_secs(2);
@@ -45,11 +45,13 @@ fn check_waits(h: &Harness, down: Gid, change: impl FnOnce(&Controller) -> bool 
     ensure!(
         is_done == Ok(true),
         NoProgress { waiting: "a change", expected: Ok::<_, ()>(true), found: is_done },
-        "group {down} is up again, but the change is not complete within {TIMEOUT:?}: {}",
+        "group {down} is up again, but the change is not complete within {:?}: {}",
+        // `change` pauses before it returns.
+        TIMEOUT - ms(PAUSE),
         if is_done.is_ok() {
             "query() does not show it"
         } else {
-            "the controller has not returned"
+            "the controller had not returned by then"
         }
     );
     changing.join().expect("the test has received the result");

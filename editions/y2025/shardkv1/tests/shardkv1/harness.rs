@@ -52,7 +52,7 @@ use tester::{
     Amount, Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork, ensure,
 };
 
-pub(crate) use controller::{Controller, Stopped, join_or_leave};
+pub(crate) use controller::{Controller, PAUSE, Stopped, join_or_leave};
 pub(crate) use load::Load;
 pub(crate) use nodes::{KvClerk, MakeServer, Member, reference};
 pub(crate) use table::Table;

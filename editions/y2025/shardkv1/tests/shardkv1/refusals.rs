@@ -75,7 +75,8 @@ fn an_absent_group_disturbs_no_client() {
         ensure!(
             second.query().is_member(gid),
             NoProgress { waiting: "a join" },
-            "group {gid} has not joined"
+            "group {gid} has not joined: change_config_to has returned, but in the result of \
+             query() the group has no shard"
         );
         table.check(&client);
     });

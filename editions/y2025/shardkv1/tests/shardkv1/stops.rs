@@ -41,7 +41,8 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
                     controller.query(),
                     next,
                     WrongResult { index: next.num },
-                    "the change is not complete: query() after change_config_to has returned"
+                    "the change is not complete, although change_config_to has returned; the \
+                     result of query()"
                 );
                 break;
             }
@@ -96,8 +97,8 @@ fn come_back_X() {
                     controller.query(),
                     next,
                     WrongResult { index: next.num },
-                    "the change is not complete: query() after the next controller's \
-                     change_config_to has returned"
+                    "the change is not complete, although the next controller's change_config_to \
+                     has returned; the result of query()"
                 );
             }
             let before = controller.query();

@@ -54,6 +54,7 @@ where
     /// Starts the clients, with a random kind of load.
     #[track_caller]
     pub fn start<N: Node>(harness: &Harness<N, C, R>) -> Self {
+        harness.cluster().context().asks_more(crate::LateRequests::RULE);
         let recorded = |number| {
             let mut client = harness.make_delayed_clerk();
             client.record_as(number);

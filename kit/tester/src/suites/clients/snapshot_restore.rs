@@ -199,7 +199,8 @@ pub(crate) fn check_value_with_hint(
     let message = if found.is_some() {
         format!("{}: expected {expected:?}, received {value:?}", client.describe_fetch(key))
     } else {
-        format!("{} that had returned before", client.describe_miss(key))
+        let miss = client.describe_miss(key);
+        format!("{miss} that had returned before: expected {expected:?}, received no value")
     };
     raise(finding, message)
 }

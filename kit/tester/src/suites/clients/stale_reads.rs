@@ -163,7 +163,9 @@ fn block_clients(servers: Parties) -> Fault {
 fn check_read(reader: &impl Store, key: &str, leader: usize, scenario: Scenario) {
     let found = reader.fetch(key);
     let reason = match scenario {
-        Scenario::LateReplies => "still got delayed replies that its followers had sent earlier",
+        Scenario::LateReplies => {
+            "could still get delayed replies that its followers had sent earlier"
+        }
         Scenario::SharedFollower => "had first lost contact with all followers but one",
     };
     ensure!(

@@ -1,6 +1,7 @@
 //! Abbreviates and compares long values for failure messages and log lines.
 
 use std::fmt;
+use std::ops::Range;
 
 const MAX_SHOWN_CHARS: usize = 24;
 
@@ -26,10 +27,13 @@ fn common_prefix_len(one: &str, other: &str) -> usize {
 /// only the ends of a long value.
 pub(crate) fn diff_excerpt<'a>(value: &'a str, other: &str) -> &'a str {
     const CONTEXT_CHARS: usize = 150;
+    &value[around_difference(value, other, CONTEXT_CHARS)]
+}
+
+fn around_difference(value: &str, other: &str, chars: usize) -> Range<usize> {
     let at = common_prefix_len(value, other);
-    let start = value[..at].char_indices().rev().nth(CONTEXT_CHARS).map_or(0, |(start, _)| start);
-    let end = at + printing::prefix(&value[at..], CONTEXT_CHARS).len();
-    &value[start..end]
+    let start = value[..at].char_indices().rev().nth(chars).map_or(0, |(start, _)| start);
+    start..at + printing::prefix(&value[at..], chars).len()
 }
 
 /// Describes the first difference between two values, which is hard to see in long lines.
@@ -46,14 +50,16 @@ pub(crate) fn first_difference(expected: &str, received: &str) -> String {
     format!("byte {at}: expected {}, received {}", next(expected), next(received))
 }
 
-/// Shows two values on indented lines with these labels. If their ends would look the same, shows
-/// only their lengths.
-pub(crate) fn both_values(labels: [&str; 2], expected: &str, received: &str) -> String {
-    let ends = expected.chars().rev().zip(received.chars().rev());
-    if ends.take_while(|(a, b)| a == b).count() >= MAX_SHOWN_CHARS {
-        return format!("  expected {} bytes in all, received {}", expected.len(), received.len());
+/// Like [`Elided`], but shows the first difference if the end of `other` would look the same.
+pub(crate) fn elide_against(value: &str, other: &str) -> String {
+    let ends = value.chars().rev().zip(other.chars().rev());
+    if ends.take_while(|(a, b)| a == b).count() < MAX_SHOWN_CHARS {
+        return Elided(value).to_string();
     }
-    format!("  {} {}\n  {} {}", labels[0], Elided(expected), labels[1], Elided(received))
+    let part = around_difference(value, other, MAX_SHOWN_CHARS / 2);
+    let before = if part.start > 0 { ".." } else { "" };
+    let after = if part.end < value.len() { ".." } else { "" };
+    format!("{before}{:?}{after} ({} bytes)", &value[part], value.len())
 }
 
 #[cfg(test)]
@@ -76,9 +82,10 @@ mod tests {
     }
 
     #[test]
-    fn values_with_the_same_end_show_their_lengths() {
-        let text = both_values(["wanted", "got"], &"a".repeat(90), &"a".repeat(100));
-        assert_eq!(text, "  expected 90 bytes in all, received 100");
+    fn values_with_the_same_end_show_their_difference() {
+        let [value, other] = ["xy", "yx"].map(|it| format!("{it}{}", "a".repeat(24)));
+        assert_eq!(elide_against(&value, &other), r#""xyaaaaaaaaaa".. (26 bytes)"#);
+        assert_eq!(elide_against(&value, "b"), Elided(&value).to_string());
     }
 
     #[test]

@@ -30,7 +30,6 @@ const MAX_REAL_CONCURRENCY: usize = 50;
 #[track_caller]
 #[doc(alias = "many clients")]
 pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
-    harness.cluster().context().asks_more(crate::LateRequests::RULE);
     let clients = Mix::start(harness);
     // With throttling, servers that keep up in real time could fall behind.
     labrt::work::set_throttling(false);

@@ -107,7 +107,11 @@ impl<'a> WrongRead<'a> {
         if let Some(put) = first {
             let mut line = String::new();
             if suspects[0].1 == WriteRole::Missing {
-                line = format!("no newer put explains this: the value begins with {}", put.name());
+                line = format!(
+                    "the value begins with {}, which is too old to have overwritten a \
+                     missing write",
+                    put.name()
+                );
             }
             suspects.push((put, WriteRole::First, line));
         }
@@ -260,7 +264,7 @@ mod tests {
             ),
             (
                 &["put p 0 1", "append a 2 3", "append b 4 5", "append c 6 7", "get p 8 9"],
-                r#"no newer put explains this: the value begins with client 0's put of "p""#,
+                r#"the value begins with client 0's put of "p", which is too old"#,
                 &[("a", Missing), ("b", Missing), ("p", First)],
             ),
             (

@@ -12,7 +12,7 @@ use super::ctrler::{Ctrler, controller};
 use super::{Gid, STORE, World, gid_of, ms, names, prefix};
 
 /// The pause after each join and leave.
-const PAUSE: u64 = 200;
+pub(crate) const PAUSE: u64 = 200;
 
 /// Derives the next configuration: the group joins if it is not present, and leaves
 /// otherwise.
@@ -95,8 +95,10 @@ impl Controller {
         let mut evidence =
             format!("one has group {group}, and its controller has sent requests to this group");
         if let Some(put) = self.breakpoint.puts.with(|puts| puts.acted_on.take()) {
-            evidence +=
-                &format!("\n    this controller went on although its {put} had the result Maybe");
+            evidence += &format!(
+                "\n    this controller went on after a retry of its {put} was rejected, which \
+                 means Maybe"
+            );
         }
         self.world.carried_out.with(|all| {
             for (rival, other) in all.iter().filter(|(_, other)| other.num == config.num) {
