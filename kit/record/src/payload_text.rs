@@ -80,13 +80,19 @@ fn short_number(digits: &str) -> String {
         return "u64::MAX".to_owned();
     }
     // Times and composed ids, such as 1000000000007 and 2000000000007, often end alike.
-    let is_round = digits.ends_with("000") || digits.contains("00000");
-    let is_random = digits.len() >= MIN_RANDOM_DIGITS && !is_round;
+    let is_random = digits.len() >= MIN_RANDOM_DIGITS && !digits.contains("000");
     if is_random {
         format!("…{}", &digits[digits.len() - SHOWN_DIGITS..])
     } else {
         digits.to_owned()
     }
+}
+
+/// Returns whether a word of a [`plain`] text is a long number, whole or abbreviated.
+pub fn is_id(word: &str) -> bool {
+    let digits = word.trim_start_matches('…');
+    (word.starts_with('…') || digits.len() >= MIN_RANDOM_DIGITS)
+        && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// Writes the contents of a string. Raft's tests make their commands of numbers.
@@ -155,6 +161,9 @@ fn has_encoded_string(bytes: &[u8]) -> bool {
 
 /// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.
 pub fn message(json: &str) -> String {
+    if json == r#"{"Ok":null}"# {
+        return "Ok".to_owned();
+    }
     let mut json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
     let mut text = String::with_capacity(json.len() + 8);
     while let Some(at) = find_byte(json, |byte| matches!(byte, b'"' | b',' | b':' | b'n')) {
@@ -164,16 +173,6 @@ pub fn message(json: &str) -> String {
         (token, json) = rest.split_at(null.or(string_at(rest)).map_or(1, str::len));
         let name = token.get(1..token.len() - 1).unwrap_or_default();
         text += before;
-        // A variant such as `Ok(())` is a map with one key, and is shown by its name alone.
-        if let Some(after) = json.strip_prefix(":null")
-            && name.starts_with(char::is_uppercase)
-            && (text.is_empty() || text.ends_with('{'))
-            && (after.is_empty() || after.starts_with('}'))
-        {
-            text += name;
-            json = after;
-            continue;
-        }
         text += match token.as_bytes() {
             b"null" => NO_VALUE,
             b"," => ", ",

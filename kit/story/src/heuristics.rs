@@ -15,7 +15,7 @@ pub(crate) const SHARD_COUNTS: RangeInclusive<usize> = 10..=12;
 pub(crate) const CONFIG_NUM_FIELD: &str = "num";
 
 /// `Err(())`, or an error without fields such as rsm's `NotLeader`.
-pub(crate) const EMPTY_ERROR: &str = "Err";
+pub(crate) const EMPTY_ERROR: &str = "Err=<no value>";
 
 /// A state field that never decreases within one incarnation of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -395,14 +395,18 @@ impl<'a> TargetKey<'a> {
     fn changes(self, run: &Run, call: usize) -> impl DoubleEndedIterator<Item = usize> {
         let server = run[call].party.server();
         run.distinct_steps.iter().copied().filter(move |&index| {
-            let own = run[index].changes.iter().filter(|it| Some(it.0) == server);
-            let mut changes = own.map(|it| &it.1);
-            let is_in_shard =
-                |it: &Change| self.shard.is_some_and(|n| heuristics::is_shard_item(&it.path, n));
-            // A change of `shards[9].values["11"]` says nothing about the key "1" of that shard.
-            let is_of_a_key = |it: &Change| is_in_shard(it) && it.path.contains('"');
-            changes.clone().any(|it| self.is_changed_by(it))
-                || changes.clone().any(is_in_shard) && !changes.any(is_of_a_key)
+            let (mut is_in_shard, mut is_of_other_key) = (false, false);
+            for (_, change, _) in run[index].changes.iter().filter(|it| Some(it.0) == server) {
+                if self.is_changed_by(change) {
+                    return true;
+                }
+                if self.shard.is_some_and(|shard| heuristics::is_shard_item(&change.path, shard)) {
+                    is_in_shard = true;
+                    // A change of `shards[9].values["11"]` says nothing about the key "1".
+                    is_of_other_key |= change.path.contains('"');
+                }
+            }
+            is_in_shard && !is_of_other_key
         })
     }
 

@@ -2,8 +2,8 @@
 
 use printing::without_middle;
 use record::debug::{self, Group, Item, Part, Shape, string_at};
-use record::payload_text::SHOWN_DIGITS;
 pub(crate) use record::payload_text::is_identifier_char;
+use record::payload_text::{SHOWN_DIGITS, is_id};
 pub use record::payload_text::{message, plain, plain_field};
 
 use crate::heuristics;
@@ -38,6 +38,10 @@ pub(crate) fn keys(text: &str) -> impl Iterator<Item = &str> {
         text.match_indices('=').filter(|(at, _)| text[at + 1..].starts_with(['"', '[', '{']));
     let names = entries.filter_map(|(at, _)| text[..at].rsplit(|c| !is_identifier_char(c)).next());
     strings(text).chain(parts).chain(names.filter(|name| !name.is_empty()))
+}
+
+pub(crate) fn has_id(text: &str) -> bool {
+    text.split(|c: char| c != '…' && !c.is_ascii_digit()).any(is_id)
 }
 
 pub(crate) fn has_key(text: &str, key: &str) -> bool {
@@ -133,7 +137,7 @@ impl Abbreviator<'_> {
         let has_fields = group.brackets[0] == "{" && items.len() <= 8 && items[0].contains('=');
         let is_long = group.shape == Shape::List && !has_fields && last > first + 1;
         // Never truncate a shard-to-group assignment.
-        let is_small = |item: &String| item.trim().trim_start_matches('…').len() <= SHOWN_DIGITS;
+        let is_small = |item: &String| item.trim().len() <= SHOWN_DIGITS || is_id(item.trim());
         let shards = *heuristics::SHARD_COUNTS.end();
         let is_few = items.len() <= shards && self.budget > shards && items.iter().all(is_small);
         let is_long = is_long && !is_few && group.text.len() > SHORT_LIST_LEN.min(2 * self.budget);

@@ -193,7 +193,8 @@ impl Run {
         let is_newer = |it: &Step| {
             it.call.as_ref().is_some_and(|it| it.caller == call.caller && it.since > call.since)
         };
-        let mut earlier = self.steps.all.iter().filter(|step| step.t <= own.t);
+        let mut earlier =
+            self.steps.all.iter().filter(|step| step.kind == Kind::Arrival && step.t <= own.t);
         earlier.any(|step| is_newer(step) && step.text != own.text)
     }
 

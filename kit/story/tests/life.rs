@@ -362,6 +362,25 @@ fn a_change_long_after_a_reply_is_not_its_arrival() {
 }
 
 #[test]
+fn a_request_is_late_only_if_a_newer_one_has_arrived() {
+    for (arrivals, is_late) in [(&[2, 1][..], true), (&[1], false)] {
+        let mut run = TraceBuilder::new();
+        for (id, text) in [(1, "A.B 1"), (2, "A.B 2")] {
+            for kind in ["call", "send", "request"] {
+                let event = json!({"kind": kind, "message": id, "call": id, "to": 0, "text": text});
+                run.add(None, event);
+            }
+        }
+        run.t += 1_000_000_000;
+        for id in arrivals {
+            run.add(Some(0), json!({"kind": "deliver", "of": id, "call": id}));
+        }
+        let summary = Told::new(run.steps, &Finding::new(FailureKind::Assertion).servers([0]));
+        assert_eq!(summary.has_late_request, is_late);
+    }
+}
+
+#[test]
 fn repetitions_say_how_many_replies_were_lost() {
     let mut run = TraceBuilder::new();
     for has_reply in [false, true] {

@@ -184,7 +184,7 @@ fn equal_fields_are_shown_and_stale_states_are_marked() {
     run.state(0, 40, "S { commit: 9, applied: 0 }");
     let expected = [
         "S2 could not be read at the end: the state shown was read at 3.00 s",
-        "no calls, apart from any that a fault blocks",
+        "no calls (calls that a fault blocks do not count)",
         "state at 10.00 s  S0  S2  changed at (on any server)",
         "  commit          9   0   a.rs:40",
         "  S0 S2: applied=0",
@@ -207,7 +207,7 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "S2: a thread has waited 6.00 s in recv at a.rs:30",
         "S3: a thread that was started at a.rs:1 has ended",
         "at 0.00 s, S0 restarts",
-        "no calls, apart from any that a fault blocks",
+        "no calls (calls that a fault blocks do not count)",
         "state at 10.00 s:",
         "  S2: commit=2, applied=1",
     ];
@@ -354,15 +354,21 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
 
 #[test]
 fn a_thread_is_not_named_only_because_its_call_is_slow() {
-    let mut run = FakeRun::new();
-    run.add_on(2, 1, What::Spawn { child: 20 });
-    run.add(20, Some(2), 7, What::Call { message: 3, method: "R.Append", arguments: "1" });
-    run.now = 10_000 * MS;
-    run.call([0, 1], "R.Append", "1", None);
-    run.state(2, 1, "commit=2 applied=1");
-    run.add(20, Some(2), 7, What::Alive { operation: "call", since: Some(0), holder: None });
-    let text = run.report();
-    assert!(!text.contains("has waited"), "{text}");
+    // The thread has called S1 before. If it now hangs in a call to S3, S1 gets no more calls.
+    for (to, is_named) in [(1, false), (3, true)] {
+        let mut run = FakeRun::new();
+        let (method, arguments) = ("R.Append", "1");
+        run.call([2, 1], method, arguments, None);
+        run.add_on(2, 7, What::Call { message: 3, method, arguments });
+        run.add_on(2, 7, What::Send { call: 3, end: None, to: Some(to) });
+        run.add_on(2, 7, What::Request { call: 3, message: Some(3), method, arguments });
+        run.now = 10_000 * MS;
+        run.call([0, 1], method, arguments, None);
+        run.state(2, 1, "commit=2 applied=1");
+        run.add_on(2, 7, What::Alive { operation: "call", since: Some(0), holder: None });
+        let text = run.report();
+        assert_eq!(text.contains("S2: a thread has waited 10.00 s"), is_named, "{text}");
+    }
 }
 
 #[test]
@@ -540,8 +546,8 @@ fn a_change_that_other_steps_may_have_made_has_no_line_and_no_exact_time() {
 #[test]
 fn sequence_numbers_of_different_clerks_are_not_merged() {
     for (ids, expected) in [
-        ([1, 1, 1], "seq=9 … 1, client=…00001 ⇒"),
-        ([1, 2, 3], "seq=1, client=…00003 (the last of several) ⇒"),
+        ([1, 1, 1], "seq=9 … 1, client=7000000000001 ⇒"),
+        ([1, 2, 3], "seq=1, client=7000000000003 (the last of several) ⇒"),
     ] {
         let mut run = FakeRun::new();
         run.now = 9900 * MS;
@@ -549,7 +555,7 @@ fn sequence_numbers_of_different_clerks_are_not_merged() {
             run.call(
                 [0, 2],
                 "R.Go",
-                &format!(r#"{{"seq":{seq},"client":765432190000{id}}}"#),
+                &format!(r#"{{"seq":{seq},"client":700000000000{id}}}"#),
                 None,
             );
         }

@@ -257,7 +257,7 @@ def check_cuts(browser, dslogs, folder):
             trace.write(json.dumps({"t": t, "thread": 0, "server": None, **step}) + "\n")
     browser.open(write_page(dslogs, folder))
     spans = browser.run("return tests.partitions.map((one) => [one.from, one.to, one.text])")
-    one_way = "one-way cut (no message gets from the clients and all servers except S1 to S1)"
+    one_way = "one-way cut (no message gets from anyone else to S1)"
     assert spans == [[2, 3, "partition: S0 S2 | S1"], [4, 5, one_way]], spans
     assert browser.errors() == []
 

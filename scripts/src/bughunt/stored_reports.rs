@@ -93,8 +93,8 @@ fn stable_part(output: &str) -> String {
             break;
         }
         let mut words = Vec::from_iter(line.split(' ').map(stable_word));
-        // A step of a scenario begins with `test: line 3:`.
-        if let Some(at) = words.windows(3).position(|it| it[..2] == ["test:", "line"]) {
+        // A step of a scenario begins with `test: scenario line 3:`.
+        if let Some(at) = words.windows(3).position(|it| it[..2] == ["scenario", "line"]) {
             words[at + 2] = "N:".to_owned();
         }
         text += &format!("  {}\n", words.join(" "));

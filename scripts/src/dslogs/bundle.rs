@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use indicatif::HumanDuration;
 use printing::escaped_name;
-use record::bundle::{FACTS, Facts, LATEST, LOG, SERVERS, TRACE};
+use record::bundle::{FACTS, Facts, LATEST, LOG, POST_RUN_THREAD, SERVERS, TRACE};
 
 use super::input::{Source, read_error};
 use super::line::leading_peer;
@@ -194,7 +194,8 @@ impl Bundle {
         if let Some(time) = time_s {
             failed.push_str(&format!(": failed at {time:.4} s"));
         }
-        failed.extend(thread.iter().map(|thread| format!(" in thread {thread}")));
+        let thread = thread.as_deref().filter(|&thread| thread != POST_RUN_THREAD);
+        failed.extend(thread.map(|thread| format!(" in thread {thread}")));
         let mut lines = vec![failed];
         lines.extend(
             self.failure_message().lines().map(|line| format!("    {}", truncate_middle(line))),

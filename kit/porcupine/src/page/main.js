@@ -84,8 +84,8 @@ function showFailure() {
 }
 
 /**
- * Scrolls to the operation that cannot be placed. If a search has reached a limit, scrolls to
- * the end of its longest order.
+ * Scrolls to the operation that cannot be linearized. If a search has reached a limit, scrolls
+ * to the end of its longest order.
  */
 function jump() {
   const culprit = shownPartitions().map(culpritOf).find((one) => one && isShown(one));

@@ -99,7 +99,13 @@ impl Faults {
         let known = equal.min_by_key(|&index| self.other_faults[index].1);
         if !on {
             self.other_faults.remove(known?);
-            return Some(format!("a fault ends: {name}"));
+            return Some(match fault {
+                Fault::End { kind, servers, .. } => {
+                    format!("a fault ends: {kind} at {}", servers.in_words())
+                }
+                Fault::Deaf { peer, .. } => format!("S{peer} receives requests again"),
+                _ => format!("a fault ends: {name}"),
+            });
         }
         // Identical randomized faults may overlap, but a network setting is on only once.
         if known.is_some() && !matches!(fault, Fault::Begin { .. }) {

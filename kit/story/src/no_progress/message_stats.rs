@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
-use record::payload_text::{NO_VALUE, fields};
+use record::payload_text::{NO_VALUE, fields, is_id};
 use record::progress::Messages;
 
 use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
@@ -58,8 +58,7 @@ impl FieldStats {
 
     /// Returns whether this is the random id of a clerk, and there have been several clerks.
     fn has_several_clerks(&self) -> bool {
-        heuristics::mentions_clerk(&self.name)
-            && self.previous.as_ref().is_some_and(|id| id.starts_with('…'))
+        heuristics::mentions_clerk(&self.name) && self.previous.as_deref().is_some_and(is_id)
     }
 
     fn describe(&self, all: &[FieldStats], with_earlier: bool) -> String {
@@ -184,13 +183,13 @@ fn abbreviate(value: &str) -> String {
 pub(super) fn reply_kind(json: &str) -> String {
     let mut kind = String::new();
     for (name, value) in fields(&payload::message(json)) {
-        let word = value.trim_matches(['"', '{', '}']);
+        let word = value.trim_matches('"');
         let is_variant =
             word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphabetic);
         if matches!(value, "true" | "false" | NO_VALUE)
             || is_variant && word.len() <= MAX_VARIANT_LEN
         {
-            kind += &format!("{name}={word} ");
+            kind += &format!("{name}{}{word} ", if name.is_empty() { "" } else { "=" });
         } else if kind.is_empty() && name.starts_with(char::is_uppercase) {
             kind += name.split('.').next().unwrap_or_default();
         }

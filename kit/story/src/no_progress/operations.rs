@@ -399,6 +399,6 @@ fn format_fields(json: &str) -> String {
 /// Leaves out data, ids, and the parts of a configuration.
 fn format_numbers(json: &str) -> String {
     let mut fields = fields(json);
-    fields.retain(|field| !field.contains(['"', '{', '…', '.']));
+    fields.retain(|field| !field.contains(['"', '{', '.']) && !payload::has_id(field));
     fields.join(", ")
 }

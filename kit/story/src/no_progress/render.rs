@@ -115,8 +115,10 @@ fn heading(period: &Stretch, end: u64) -> String {
     let has_series = messages.flat_map(|it| &it.fields).any(|field| field.contains(" … "));
     let legend = if has_series { " (`a … b` means first a, later b)" } else { "" };
     match (&period.links[..], &period.stopped[..], &period.inside) {
-        ([], [], None) => "no calls, apart from any that a fault blocks".to_owned(),
-        ([], _, None) => "no recent calls, apart from any that a fault blocks:".to_owned(),
+        ([], [], None) => "no calls (calls that a fault blocks do not count)".to_owned(),
+        ([], _, None) => {
+            "no recent calls (calls that a fault blocks do not count); the last ones:".to_owned()
+        }
         ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
         _ => format!("calls in the {length} since {since}{legend}:"),
     }
@@ -280,7 +282,7 @@ fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
     // Shards matter most, and tables of random ids least.
     long.sort_by_cached_key(|(Field { name, values, .. }, block)| {
         let is_shards = heuristics::mentions_shard(name);
-        let has_ids = values.iter().any(|(_, value)| value.contains('…'));
+        let has_ids = values.iter().any(|(_, value)| crate::payload::has_id(value));
         (!is_shards, is_shards && heuristics::mentions_config(name), has_ids, block.concat().len())
     });
     let long = Vec::from_iter(long.into_iter().map(|(field, block)| (field.name.clone(), block)));

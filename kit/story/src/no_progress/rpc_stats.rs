@@ -36,6 +36,8 @@ pub(super) struct PendingCall {
     period: u64,
     is_counted: bool,
     has_route: bool,
+    /// Whether the previous call of its thread went to a different server.
+    pub(super) follows_other_server: bool,
 }
 
 #[derive(Debug, Default)]
@@ -60,6 +62,7 @@ pub(super) struct RpcStats {
     thread_by_message: IdMap<u64>,
     /// The server of the latest request, and whether it has a route.
     last_destination: (Option<u64>, bool),
+    last_server_by_thread: IdMap<u64>,
     server_by_endpoint: IdMap<u64>,
     server_by_net_id: IdMap<u64>,
 }
@@ -89,6 +92,7 @@ impl RpcStats {
                     period: self.period,
                     is_counted: false,
                     has_route: true,
+                    follows_other_server: false,
                 };
                 self.ongoing.insert(step.thread, call);
                 self.thread_by_message.insert(message, step.thread);
@@ -119,6 +123,8 @@ impl RpcStats {
         if !std::mem::replace(&mut call.is_counted, true) {
             call.key.to = to;
             call.has_route = has_route;
+            let previous = std::mem::replace(self.last_server_by_thread.slot(thread), to);
+            call.follows_other_server = previous.is_some() && previous != to;
             if call.period == self.period {
                 self.counts.entry(call.key.clone()).or_default().add_request(call);
             }

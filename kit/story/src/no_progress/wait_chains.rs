@@ -103,12 +103,15 @@ impl WaitReporter<'_> {
             let has_gone_silent = self.threads.active_background.contains(&thread)
                 && self.rpc_stats.last_call_time() < cutoff;
             // A long call alone is normal: each heartbeat to a server that is cut off makes one.
-            let is_in_call = self.rpc_stats.call_of(thread).is_some();
+            // But a thread that calls its peers one after the other keeps the others waiting.
+            let call = self.rpc_stats.call_of(thread);
+            let is_busy = call.is_some_and(|it| it.follows_other_server)
+                && !self.threads.operations.has_clients;
             let is_suspect = server.is_some_and(|server| {
                 suspects.contains(&server)
-                    && (has_gone_silent || !is_in_call && states.has_backlog(server))
+                    && (has_gone_silent || call.is_none() && states.has_backlog(server))
             });
-            if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect) {
+            if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect || is_busy) {
                 continue;
             }
             if let Some((other, role)) = live.blocked_on

@@ -36,13 +36,9 @@ impl<N: Node> Cluster<N> {
             return;
         }
         let inspect = self.inspector();
-        let persisters = Arc::clone(&self.persisters);
-        let (rules, read) = replicas::agreement_invariant(
-            self.context(),
-            name,
-            move |i, show| inspect(i, &mut |node| node.show_replica(show)),
-            move |i| persisters.with(|all| all[i].peek_sizes()).is_none_or(|(_, size)| size > 0),
-        );
+        let (rules, read) = replicas::agreement_invariant(self.context(), name, move |i, show| {
+            inspect(i, &mut |node| node.show_replica(show));
+        });
         self.add_monitor(rules, read);
     }
 

@@ -156,16 +156,6 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             for text in texts.chain(&mut summary.story.place) {
                 *text = with_functions(text, &[]);
             }
-            // Replicas that diverge without applying a command, as in a restart, already have a hint.
-            if failed.finding.breach.as_ref().is_some_and(|it| it.diverged)
-                && failed.finding.hints.is_empty()
-                && let Some(layer) = summary.layer_below()
-            {
-                failed.finding.hints.push(format!(
-                    "check that a command has the same effect on every server. If it has, run the \
-                     tests of {layer} too"
-                ));
-            }
             failed.trace_summary = Some(Arc::new(summary));
         }
         failed.can_read_states = states.is_some();

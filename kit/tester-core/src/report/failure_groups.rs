@@ -281,7 +281,7 @@ impl Group {
             text += " with this symptom";
         }
         if self.is_beyond_course() && !self.is_in_extra_lab {
-            text += "; only `_X` tests fail, which MIT does not require";
+            text += "; only in `_X` tests, and MIT does not require those";
         }
         text
     }

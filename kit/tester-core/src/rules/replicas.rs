@@ -11,7 +11,7 @@ use record::description::Change;
 
 use super::monitor::ReadView;
 use super::step::OtherCause;
-use super::{Broken, Kind, Rules, Servers, Step};
+use super::{Broken, Rules, Servers, Step};
 use crate::run::budget::Budget;
 use crate::run::context::Context;
 use crate::run::difference::{changed_fields, excerpts};
@@ -32,12 +32,8 @@ pub type Show<'a> = &'a mut dyn FnMut(u64, &dyn Debug);
 /// `None`; these compare equal, so they trigger no check.
 type ReplicaView = Option<(u64, String)>;
 
-/// What the rule knows about the replicas.
-pub(crate) struct History {
-    /// For each index, the first step that reported a state, and all servers that reported one.
-    states: BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>,
-    has_snapshot: Box<dyn Fn(usize) -> bool + Send>,
-}
+/// For each index, the first step that reported a state, and all servers that reported one.
+type History = BTreeMap<u64, (Step<ReplicaView>, Vec<usize>)>;
 
 /// Formats states within the budget.
 #[derive(Default)]
@@ -104,7 +100,6 @@ pub(crate) fn agreement_invariant(
     context: &Context,
     name: &'static str,
     show: impl Fn(usize, Show<'_>) + Send + 'static,
-    has_snapshot: impl Fn(usize) -> bool + Send + 'static,
 ) -> (Rules<ReplicaView, History>, ReadView<ReplicaView>) {
     // If a violation ends the run, a replay must not find it earlier than the first run did.
     let is_thorough = labrt::replaying() && context.checks().warns_only();
@@ -120,14 +115,12 @@ pub(crate) fn agreement_invariant(
         });
         view
     };
-    let history = History { states: BTreeMap::new(), has_snapshot: Box::new(has_snapshot) };
-    (Rules::new(history).rule(name, replicas_agree).remember(update_history), Box::new(read))
+    (Rules::new(History::new()).rule(name, replicas_agree).remember(update_history), Box::new(read))
 }
 
 fn update_history(history: &mut History, step: &Step<ReplicaView>) {
     if let Some((index, _)) = step.after() {
-        let entry = history.states.entry(*index).or_insert_with(|| (step.clone(), Vec::new()));
-        entry.1.push(step.server);
+        history.entry(*index).or_insert_with(|| (step.clone(), Vec::new())).1.push(step.server);
     }
 }
 
@@ -137,7 +130,7 @@ fn replicas_agree(
     _: &Servers<'_, ReplicaView>,
 ) -> Result<(), Broken> {
     let Some((index, state)) = step.after() else { return Ok(()) };
-    let Some((first, _)) = history.states.get(index) else { return Ok(()) };
+    let Some((first, _)) = history.get(index) else { return Ok(()) };
     let (_, earlier) = first.after().as_ref().expect("the memory has only steps with a state");
     let Some([theirs, ours]) = difference(earlier, state) else { return Ok(()) };
     let (id, seconds) = (first.origin.server_id, first.origin.time.as_secs_f64());
@@ -145,7 +138,7 @@ fn replicas_agree(
     let mut text = format!(
         "at index {index} it has {ours}, but {other} had {theirs} at this index, at {seconds:.3} s"
     );
-    let mut earlier = history.states.range(..index).rev().filter(|_| first.server != step.server);
+    let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
         Some((equal, _)) if equal + 1 == *index => text += "; this is the first index that differs",
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
@@ -155,34 +148,34 @@ fn replicas_agree(
         Some((index, state)) => format!("index {index}: {state}"),
         None => "(not read)".to_owned(),
     });
-    let alternative = likely_cause(history, *index, first, step).map(Box::new);
+    let alternative = Some(Box::new(likely_cause(*index, first, step)));
     Err(Broken { is_divergence: true, alternative, ..broken })
 }
 
-/// Returns why two steps may differ at `index`, or `None` if both seem to apply one command.
-fn likely_cause(
-    history: &History,
-    index: u64,
-    first: &Step<ReplicaView>,
-    step: &Step<ReplicaView>,
-) -> Option<OtherCause> {
+/// Returns why two steps may differ at `index`. The views cannot prove that a step installs a
+/// snapshot: an applier may also apply several commands under one lock.
+fn likely_cause(index: u64, first: &Step<ReplicaView>, step: &Step<ReplicaView>) -> OtherCause {
     let index_before = |step: &Step<ReplicaView>| Some(step.change()?.0.as_ref()?.0);
-    let may_restore = |step: &Step<ReplicaView>| {
-        index > 0 && index_before(step) != Some(index - 1) && (history.has_snapshot)(step.server)
-    };
     if index_before(step) == Some(index) {
-        Some(OtherCause::Code(
+        OtherCause::Code(
             "the state has changed, but the index has not: change both together, and only to apply \
              a command or a snapshot. `show_replica` must show nothing local",
-        ))
-    } else if may_restore(step) || may_restore(first) {
-        Some(OtherCause::Code("perhaps the snapshot lacks this field, or it is not restored"))
-    } else if index == 0 || step.kind == Kind::Start {
-        Some(OtherCause::View(
+        )
+    } else if index == 0 {
+        OtherCause::View(
             "`show_replica` must show nothing local, and an index that changes together with the state",
-        ))
+        )
+    } else if index_before(step) == Some(index - 1) && index_before(first) == Some(index - 1) {
+        OtherCause::Code(
+            "check that a command has the same effect on every server. If a server has just \
+             installed a snapshot, the snapshot may lack this field",
+        )
     } else {
-        None
+        OtherCause::Code(
+            "if a server has restarted or installed a snapshot, the snapshot may lack this field, \
+             or the field is not restored. Otherwise, check that a command has the same effect on \
+             every server",
+        )
     }
 }
 

@@ -8,9 +8,6 @@ use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use labrt::{Failure, Run};
 use record::{FailureKind, Finding};
 
-/// Stands for the thread in the failure of a post-run check.
-pub(crate) const THREAD_NAME: &str = "post-run check";
-
 /// The result of a post-run check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CheckResult {
@@ -62,7 +59,7 @@ pub(crate) fn run_all(
                 run.result = Err(Failure {
                     message,
                     location: Some(location.to_string()),
-                    thread: THREAD_NAME.to_owned(),
+                    thread: record::bundle::POST_RUN_THREAD.to_owned(),
                     time: run.stats.lab_time,
                 });
                 found = Some(finding);

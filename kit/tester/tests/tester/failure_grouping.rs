@@ -151,7 +151,7 @@ fn the_output_ends_with_the_causes() {
     let Some(output) = stderr_of(ChildTest::new()) else { return };
     let (_, list) = output.split_once("safety first:\n").expect(&output);
     let expected = [
-        " 1. safety in g_X (1 test; only `_X` tests fail, which MIT does not require)",
+        " 1. safety in g_X (1 test; only in `_X` tests, and MIT does not require those)",
         " 2. stuck in e_X (2 tests)",
         " 3. stuck in other_lock_2A (1 test)",
         " 4. to do in c_2D (2 tests)",

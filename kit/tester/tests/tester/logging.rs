@@ -22,8 +22,9 @@ fn log_line_with_side_effects_is_reported_and_omitted_from_the_bundle() {
     verbose.assert_contains(&[&format!("note: {line}")]);
 
     let recorded = run(ChildTest::new().env("LAB_BUNDLE", bundles.path())).unwrap();
-    let warning =
-        format!("log.txt omits the disabled log lines, because they change the run: {line}");
+    let warning = format!(
+        "the tester leaves debug lines out of log.txt, because they change the run: {line}"
+    );
     recorded.assert_contains(&[&warning]);
     let facts = bundles.path().join("latest").join(record::bundle::FACTS);
     assert!(std::fs::read_to_string(facts).unwrap().contains(&warning));

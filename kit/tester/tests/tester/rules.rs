@@ -258,8 +258,7 @@ fn run_diverging_replicas(fails: bool) -> Option<ChildOutput> {
 #[test]
 fn replicas_must_agree_at_an_index_X() {
     let Some(output) = run_diverging_replicas(false) else { return };
-    output.assert_contains(&[DIVERGENCE]);
-    assert!(!output.stderr.contains("`show_replica`"), "{}", output.stderr);
+    output.assert_contains(&[DIVERGENCE, "hint: check that a command has the same effect"]);
 }
 
 #[test]
@@ -267,7 +266,6 @@ fn a_difference_after_a_restart_points_to_the_snapshot_X() {
     let body = |ctx: &Context| {
         let cluster = Cluster::new(ctx, 1, Net::Reliable, |setup| {
             // The second start restores the index, but not the value.
-            setup.persister.save(vec![0_u8], vec![1_u8]);
             Replica(Arc::new(Register(Mutex::new((setup.incarnation - 1, 0)))))
         });
         set_value(&cluster, 0, 7);
@@ -275,7 +273,7 @@ fn a_difference_after_a_restart_points_to_the_snapshot_X() {
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     output
-        .assert_contains(&[r#"but it had state["value"] = 7"#, "hint: perhaps the snapshot lacks"]);
+        .assert_contains(&[r#"but it had state["value"] = 7"#, "hint: if a server has restarted"]);
 }
 
 #[test]

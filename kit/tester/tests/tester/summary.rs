@@ -295,7 +295,7 @@ fn only_a_relevant_requirement_is_printed() {
         misses_a_write(ctx);
     }
     let report = report!(body);
-    assert_eq!(report.matches("but this test does").count(), 1, "{report}");
+    assert_eq!(report.matches("asks for more").count(), 1, "{report}");
     assert_lines(&report, &["than MIT's tests: patience"]);
 }
 

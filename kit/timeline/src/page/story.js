@@ -67,7 +67,7 @@ function showCuts(t) {
 function showFault(event) {
   const { fault, servers, text } = event.fields;
   const begins = event.kind === "fault_begin";
-  if (!CUTS.has(fault)) return addMark(tests, event, "faults", "▾", begins ? text : `end of ${text}`);
+  if (!CUTS.has(fault)) return addMark(tests, event, "faults", "▾", begins ? text : `end of ${fault} (${partiesOf(servers)})`);
   const place = cuts.faults.findIndex((cut) => cut.text === text);
   if (begins) cuts.faults.push({ text, fault, servers });
   else if (place >= 0) cuts.faults.splice(place, 1);
