@@ -62,7 +62,7 @@ impl Program {
             StallPoint::BeforeFirstWrite => "between opening and writing",
             StallPoint::AfterFirstWrite => "after it wrote to",
         };
-        self.note_fault(format!("stalled {when} {file}"));
+        self.note_fault(format!("was paused by the test {when} {file}"));
         let deadline = time::peek() + MAX_STALL;
         while schedule.with(|it| it.stalled_worker == Some(self.who))
             && !self.machine.is_job_over()

@@ -140,7 +140,7 @@ impl Env for SimulatedEnv {
         }
         let stall = Duration::from_millis(labrt::rng().below(LONGEST));
         if let Some(worker) = Program::current() {
-            worker.note_fault(format!("stalled in its task for {:.1} s", stall.as_secs_f64()));
+            worker.note_fault(format!("was paused in its task for {:.1} s", stall.as_secs_f64()));
         }
         thread::sleep(stall);
     }

@@ -143,7 +143,7 @@ impl Program {
                 self.crash_here(&when());
             }
             time = Duration::from_millis(labrt::rng().below(LONGEST));
-            self.note_fault(format!("stalled for {:.1} s {}", time.as_secs_f64(), when()));
+            self.note_fault(format!("was paused for {:.1} s {}", time.as_secs_f64(), when()));
         }
         sleep(time);
     }
@@ -163,7 +163,8 @@ impl Program {
         let Some(trap @ Trap { worker: None, .. }) = self.machine.trap.get() else { return };
         if has_step(&|step| step.who == self.who && step.call().is_some()) {
             self.machine.trap.with(|slot| *slot = Some(Trap { worker: Some(self.who), ..trap }));
-            self.note_fault(format!("hung before it created {name}, until Reduce was called"));
+            let when = format!("before it created {name}, until Reduce was called");
+            self.note_fault(format!("was paused by the test {when}"));
             while !has_step(&|step| matches!(step.what, What::Reduces(..))) {
                 sleep(Duration::from_millis(50));
             }

@@ -168,7 +168,7 @@ impl fmt::Display for What {
             What::State(text) | What::Fault(text) => f.write_str(text),
             What::Prints(line) => write!(f, "printed {line}"),
             What::Stalls(time, site) => {
-                write!(f, "was stalled for at most {time:.3} s, {site}")
+                write!(f, "had one thread stalled for at most {time:.3} s, {site}")
             }
             What::Ends(ending) => ending.fmt(f),
         }

@@ -149,7 +149,7 @@ impl Program {
 
     /// Keeps the calling thread of a worker waiting until the coordinator has ended.
     pub fn hang(&self) {
-        self.note_fault("hung in its task; its other threads went on".to_owned());
+        self.note_fault("was paused by the test in its task; its other threads went on".to_owned());
         while !self.machine.is_coordinator_gone.get() {
             thread::sleep(Duration::from_secs(1));
         }
@@ -176,9 +176,9 @@ impl thread::Program for Program {
     fn stalls(&self, stop: &Stop, time: Duration) {
         let file = printing::with_slashes(stop.site.file());
         if is_under_test(&file) {
-            let when =
-                if stop.is_unlock { "after it released the lock of" } else { "before it ran" };
-            let place = format!("just {when} {file}:{}", stop.site.line());
+            let (when, verb) =
+                if stop.is_unlock { ("after", "released the lock of") } else { ("before", "ran") };
+            let place = format!("just {when} that thread {verb} {file}:{}", stop.site.line());
             self.note(What::Stalls(time.as_secs_f64(), place));
         }
     }

@@ -71,7 +71,7 @@ fn late_attempt(late: Phase, resume: impl Fn(&Program) + Send + Sync + 'static) 
             return;
         }
         if phase == late {
-            worker.note_fault("hung in its task until the end of the phase".to_owned());
+            worker.note_fault("was paused by the test until the end of the phase".to_owned());
             while !(worker.machine.is_job_over()
                 || late == Phase::Map && has_begun.get()[Phase::Reduce as usize])
             {

@@ -149,7 +149,7 @@ impl AttemptTiming {
         });
         match (self.rival, task == first_task, self.attempt_count(phase, task)) {
             (_, true, 1) => {
-                worker.note_fault("hung in its task for ten seconds".to_owned());
+                worker.note_fault("was paused by the test in its task for ten seconds".to_owned());
                 thread::sleep(self.hang_time);
                 self.wait_for_race(phase, task, begin + MAX_HANG_TIME);
                 if time::peek() < begin + TASK_TIMEOUT + POLL_INTERVAL

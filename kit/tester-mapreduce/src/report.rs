@@ -90,7 +90,8 @@ pub(crate) fn build(
         report.fact = error.text.lines().map(short).collect();
         // The text of an `expect`, such as "the file is complete", would read as another fact.
         if let Some(panic) = journal.panic().filter(|_| check.is_none()) {
-            report.fact.push(format!("{} panicked with this message:", journal.steps[panic].who));
+            let who = journal.steps[panic].who;
+            report.fact.push(format!("{who} panicked; the next line quotes its message:"));
         }
     }
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
@@ -202,7 +203,8 @@ impl<'a> ReportView<'a> {
             let finished = seen.iter().copied().filter(is_finished).count();
             line += &format!(" and {finished} of {} reduce tasks", seen.len());
             if !empty.is_empty() {
-                line += &format!(" (not counting {} for which Map emitted no key)", empty.len());
+                let others = counted(empty.len(), "other reduce task");
+                line += &format!(" (Map emitted no key for the job's {others})");
             }
         }
         let mut lines = vec![line];
@@ -312,7 +314,7 @@ impl<'a> ReportView<'a> {
             What::Call(call) => self.format_call(index, call),
             What::State(_) => {
                 format!(
-                    "had changed its state by this time, while no handler ran: {}",
+                    "changed its state outside its RPC handlers, at this time or earlier: {}",
                     self.state_diff(index).unwrap_or_default()
                 )
             }

@@ -43,7 +43,7 @@ caught!(
     SEEDS,
     "(incarnation 2)" | "commit index=",
     "cause (persistence): S",
-    "but restarted from empty storage"
+    "but left no saved state when it crashed"
 );
 caught!(
     counts_the_whole_cluster,

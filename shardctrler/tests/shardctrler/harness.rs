@@ -204,7 +204,7 @@ pub(crate) fn check(clerk: &Clerk, gids: &[Gid]) {
         && max > min + 1
     {
         let symptom = format!(
-            "max {max} too much larger than min {min}: the groups may differ by only one shard"
+            "max {max} too much larger than min {min}: shard counts may differ by at most 1"
         );
         blame(clerk, 0, &config, &symptom);
     }

@@ -173,7 +173,8 @@ fn comparison(before: &Config, after: &Config, rule: String, request: Option<&Ca
     lines.push(format!("owners before {:?}\nowners after  {:?}", before.shards, after.shards));
     let gids = BTreeSet::from_iter(before.groups.keys().chain(after.groups.keys()));
     let counts = gids.iter().map(|it| format!("{it}: {}→{}", count(before, it), count(after, it)));
-    lines.push(format!("shards of each group: {}", Vec::from_iter(counts).join(", ")));
+    let counts = Vec::from_iter(counts).join(", ");
+    lines.push(format!("number of shards of each group, before→after: {counts}"));
     // A group can keep a shard in place of one that it gets, or that a larger group gets.
     let moved = Vec::from_iter((0..N_SHARDS).filter(|&it| before.shards[it] != after.shards[it]));
     let mut needless = Vec::new();
@@ -217,8 +218,9 @@ fn check_balance(before: &Config, after: &Config) -> Result<(), String> {
     let (share, one_more) = (N_SHARDS / n, N_SHARDS % n);
     let counts = owned(after);
     if !counts.iter().all(|count| (share..=share + 1).contains(count)) {
+        let [max, min] = [counts.iter().max(), counts.iter().min()].map(|it| it.unwrap_or(&0));
         return Err(format!(
-            "rule 3: its groups have {counts:?} shards, but may differ by only one"
+            "rule 3: one group has {max} shards and another {min}; the allowed difference is 1"
         ));
     }
     // The fewest shards move if the groups that own the most shards may keep one shard more.
@@ -252,7 +254,7 @@ mod tests {
         assert_eq!(check_change(&before, &config([0; N_SHARDS], &[])), Ok(()));
         for (shards, gids, expected) in [
             ([1, 1, 1, 3, 3, 3, 3, 2, 2, 2], &[1, 2, 3][..], "4: it moves 4 of the shards, and 3"),
-            ([1, 1, 1, 1, 1, 3, 3, 2, 2, 2], &[1, 2, 3], "3: its groups have [5, 3, 2] shards"),
+            ([1, 1, 1, 1, 1, 3, 3, 2, 2, 2], &[1, 2, 3], "3: one group has 5 shards and another 2"),
             ([1, 1, 1, 1, 3, 3, 3, 2, 2, 0], &[1, 2, 3], "3: shard 9 belongs to 0"),
             ([1, 1, 1, 1, 1, 2, 2, 2, 2, 2], &[1, 2], "5 (a move changes only one shard) or 8"),
         ] {

@@ -46,7 +46,12 @@ impl Tasks<'_> {
 
     pub(super) fn find_early_reduce(&self) -> Option<Diagnosis> {
         let reduce = self.attempts.iter().find(|it| matches!(it.task, Task::Reduce(_)))?;
-        let map = self.unfinished(self.maps(), reduce.start)?;
+        // A task that still runs shows the mistake better than one whose report was lost.
+        let is_lost = |task| {
+            self.attempts_of(task).any(|it| it.lost_report.is_some_and(|step| step < reduce.start))
+        };
+        let (lost, others): (Vec<_>, Vec<_>) = self.maps().partition(|&task| is_lost(task));
+        let map = self.unfinished(others.into_iter().chain(lost), reduce.start)?;
         let began = format!("{} began {}", reduce.worker, self.name(reduce.task));
         Some(self.blame_task(self.error_at(reduce.start, &began), map, rule::MAPS_FIRST))
     }

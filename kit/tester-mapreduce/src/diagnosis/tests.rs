@@ -160,6 +160,7 @@ impl Run {
                 call(method, reply, Some((next, next + 2))),
                 What::State("Done".into()),
             ],
+            ["lose", method] => vec![What::Unanswered(method.into())],
             ["done"] => vec![What::Done(None), What::Done(Some(true))],
             ["poll"] => vec![What::Done(None), What::Done(Some(false))],
             ["done?"] => vec![What::Done(None)],
@@ -232,6 +233,14 @@ fn diagnose(check: &str, journal: &Journal) -> Option<String> {
         }
     };
     Some(format!("{verdict}: {}", error.text.replace('\n', " ")))
+}
+
+#[test]
+fn an_early_reduce_names_the_map_task_that_still_runs() {
+    let mut journal = Run::parse("1 map a a, lose Finish, begin b.txt 5; 2 reduce a 1");
+    journal.inputs.push(("b.txt".to_owned(), 5));
+    let text = Tasks::new(&journal).find_early_reduce().unwrap().text;
+    assert!(text.contains("but map b.txt was not finished"), "{text}");
 }
 
 #[test]

@@ -88,7 +88,7 @@ fn the_events_of_a_job_are_steps_of_the_trace() {
     };
     let trace =
         fs::read_to_string(bundles.path().join("latest/trace.jsonl")).expect(&output.stderr);
-    for step in ["called Map for in-2.txt", "hung in its task", "got false from `done`"] {
+    for step in ["called Map for in-2.txt", "paused by the test", "got false from `done`"] {
         assert!(trace.contains(step), "{step}");
     }
     assert_eq!(trace.contains("created mr-1-2"), ARE_WATCHED);

@@ -14,7 +14,7 @@ pub(super) fn of_two_leaders() -> String {
     possible([
         "a server votes twice in a term: it clears its vote, or loses it in a restart",
         "a candidate counts a vote of an earlier term, counts a vote twice, or needs no majority",
-        "a server takes over a later term, but still acts as the leader",
+        "a leader stores a later term, but does not become a follower",
         "`start` accepts a command although its server does not lead",
     ])
 }

@@ -130,10 +130,10 @@ fn lock_clients(ctx: &Context, make: MakeServer, clients: usize, net: Net) {
                         "two clients acquired the lock: {found}"
                     );
                 }
-                let hint = "check the clerk and the server (rules 3 to 5) before the lock";
+                let hint = "the mistake is probably in the clerk or the server (rules 3 to 5)";
                 fail!(
                     WrongResult { key: "l0", client: number, found, hint },
-                    "client {number} alone holds the lock that guards \"l0\", but {found}"
+                    "only client {number} holds the lock that guards \"l0\", but {found}"
                 );
             }
             holders.count.fetch_sub(1, Ordering::SeqCst);

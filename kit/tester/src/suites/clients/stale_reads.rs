@@ -163,16 +163,14 @@ fn block_clients(servers: Parties) -> Fault {
 fn check_read(reader: &impl Store, key: &str, leader: usize, scenario: Scenario) {
     let found = reader.fetch(key);
     let reason = match scenario {
-        Scenario::LateReplies => {
-            "could still get delayed replies that its followers had sent earlier"
-        }
-        Scenario::SharedFollower => "had first lost contact with all followers but one",
+        Scenario::LateReplies => "delayed the replies to that leader",
+        Scenario::SharedFollower => "first cut that leader off from all followers but one",
     };
     ensure!(
         found.as_deref() == Some(WRITTEN_VALUE),
         WrongResult { key, expected: WRITTEN_VALUE, found },
         "{} that had returned before\nWhen the read began, its client could reach only the deposed \
-         leader S{leader}.\nS{leader} {reason}.",
+         leader S{leader}.\nThe test {reason}, which matters only for a read index or a lease.",
         reader.describe_miss(key)
     );
 }

@@ -108,8 +108,8 @@ impl<'a> WrongRead<'a> {
             let mut line = String::new();
             if suspects[0].1 == WriteRole::Missing {
                 line = format!(
-                    "the value begins with {}, which is too old to have overwritten a \
-                     missing write",
+                    "the value begins with {}, which is older than the missing data and must not \
+                     overwrite it",
                     put.name()
                 );
             }
@@ -160,8 +160,8 @@ impl<'a> WrongRead<'a> {
             }
             if let Some(other) = reads.find(has_it_without_put) {
                 let line = format!(
-                    "{name} took effect twice: client {} reads it without {put_name}, and \
-                     client {reader} reads it after that put",
+                    "{name} took effect twice: client {reader} reads it in a value that begins \
+                     with {put_name}, and client {} in a value that does not",
                     other.client
                 );
                 found.push((append, WriteRole::Repeated, line));
@@ -249,7 +249,7 @@ mod tests {
             ),
             (
                 &["get a 1 2", "put p 3 4", "append a 0 5", "get pa 6 7"],
-                r#"client 2's append of "a" took effect twice: client 0 reads it without"#,
+                r#"client 2's append of "a" took effect twice: client 3 reads it in a value"#,
                 &[("a", Repeated), ("p", First)],
             ),
             (
@@ -264,7 +264,7 @@ mod tests {
             ),
             (
                 &["put p 0 1", "append a 2 3", "append b 4 5", "append c 6 7", "get p 8 9"],
-                r#"the value begins with client 0's put of "p", which is too old"#,
+                r#"the value begins with client 0's put of "p", which is older than"#,
                 &[("a", Missing), ("b", Missing), ("p", First)],
             ),
             (

@@ -21,7 +21,9 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
     if !is_latest || !after.has(own) || copies.count() < servers.majority() {
         return Ok(());
     }
-    Err(broken.or_hint("a majority has the new entry, so the earlier commit is probably wrong"))
+    let hint = "this step is probably correct, because a majority has its entry. Check how an \
+                earlier leader counted the copies of the other entry (rules 4 and 5)";
+    Err(broken.or_hint(hint))
 }
 
 pub(super) fn a_leader_commits_with_a_majority(
@@ -36,8 +38,8 @@ pub(super) fn a_leader_commits_with_a_majority(
     let holders = holders(servers, entry, servers.majority());
     if holders.len() >= servers.majority() {
         return Err(step.broke(format!(
-            "it commits entry {index} of the earlier term {term}, although no majority has an \
-             entry of its own term (Figure 8)"
+            "it commits entry {index} of the earlier term {term}, although no entry of the \
+             leader's current term is on a majority (Figure 8)"
         )));
     }
     let since = memory.leaders.get(&step.after().term).and_then(|leader| leader.has_since(index));
@@ -68,8 +70,8 @@ pub(super) fn a_follower_commits_what_is_committed(
     let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
     // The views do not show up to which index a follower has compared the logs.
-    let hint =
-        "if this step accepts a request, check also that it compares `prev_log_term` (rule 2)";
+    let hint = "the server may commit before it checks `prev_log_term`, or beyond the request's \
+                entries (rule 6); or that check itself may be wrong (rule 2)";
     agrees_with_earlier_commits(memory, step).map_err(|broken| broken.or_hint(hint))?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);

@@ -136,8 +136,8 @@ pub(super) fn an_earlier_leader_replaces_no_entry(
         return Ok(());
     }
     Err(step.broke(format!(
-        "it replaces entry {index} of term {term} with one of term {new}, which only the leaders \
-         before term {} have had",
+        "it is in term {}, but replaces entry {index} of term {term} with one of term {new}, which \
+         only a leader of an earlier term can have sent",
         before.term
     )))
 }

@@ -167,7 +167,7 @@ fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Ve
         if let Some((first, peer)) = decision(memory, seq).filter(|(first, _)| first != value) {
             let text = format!("it decides {value:?}, but S{peer} has decided {first:?}");
             let hint =
-                "if this step only stores a proposer's result, check that proposer (rules 4 and 5)";
+                "check how a proposer chooses its value and counts the replies (rules 4 and 5)";
             return Err(broke(step, seq, &text).or_hint(hint));
         }
     }

@@ -96,8 +96,8 @@ impl Controller {
             format!("one has group {group}, and its controller has sent requests to this group");
         if let Some(put) = self.breakpoint.puts.with(|puts| puts.acted_on.take()) {
             evidence += &format!(
-                "\n    this controller went on after a retry of its {put} was rejected, which \
-                 means Maybe"
+                "\n    this controller continued although its {put} had the result Maybe (the \
+                 store rejected a retry)"
             );
         }
         self.world.carried_out.with(|all| {
