@@ -112,7 +112,7 @@ pub(crate) fn mentions_clerk(name: &str) -> bool {
 }
 
 pub(crate) fn is_own_id(name: &str) -> bool {
-    name == "me"
+    matches!(name, "me" | "gid")
 }
 
 pub(crate) fn offers_snapshot(method: &str) -> bool {

@@ -245,7 +245,8 @@ impl Progress {
         let ongoing = Vec::from_iter(threads.filter_map(|&thread| self.rpc_stats.call_of(thread)));
         let mut lines = self.threads.operations.transfer_lines(shard, &ongoing, self.end);
         lines.extend(self.changes.describe_shard(&self.server_names, shard, &self.states));
-        let heading = format!("calls and changes that seem to concern shard {shard}:");
+        let heading =
+            format!("calls and changes that seem to concern shard {shard} (all may be correct):");
         (!lines.is_empty()).then(|| [vec![heading], lines].concat())
     }
 }
@@ -267,7 +268,7 @@ fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
 fn run_length_encode(value: &str) -> String {
     let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     let items = Vec::from_iter(inner.unwrap_or_default().split(", "));
-    if items.len() < 5 || items.iter().any(|item| item.parse::<i64>().is_err()) {
+    if items.len() < 8 || items.iter().any(|item| item.parse::<i64>().is_err()) {
         return value.to_owned();
     }
     let mut runs = Vec::new();

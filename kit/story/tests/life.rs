@@ -238,7 +238,7 @@ fn a_stale_read_on_a_different_thread_shows_the_lost_ping() {
     let finding = Finding::new(FailureKind::WrongResult).found("old");
     run.assert_shows(
         &finding,
-        &["→ (unknown server) Ping 1 (request has not arrived)", r#"data="old""#],
+        &["→ (server not recorded) Ping 1 (request has not arrived)", r#"data="old""#],
     );
 }
 

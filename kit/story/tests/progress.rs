@@ -108,7 +108,7 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
     }
     let expected = [
         "at 5.00 s, S2 is connected again, after a cut at 0.00 s",
-        "calls in the 5.00 s since 5.00 s (`a … b` means first a, later b):",
+        "calls in the 5.00 s since 5.00 s (`a … b … c` means first a, later b, last c):",
         "  50× S0 → S2 Append at a.rs:7, one per 100 ms (similar calls to S3)",
         "      term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
         "  50× S0 → S1 Append at a.rs:7, one per 100 ms",
@@ -184,8 +184,8 @@ fn equal_fields_are_shown_and_stale_states_are_marked() {
     run.state(0, 40, "S { commit: 9, applied: 0 }");
     let expected = [
         "S2 could not be read at the end: the state shown was read at 3.00 s",
-        "no calls (calls that a fault blocks do not count)",
-        "state at 10.00 s  S0  S2  changed at (on any server)",
+        "no calls, apart from any to an unreachable server",
+        "state at 10.00 s  S0  S2  some lines that change it",
         "  commit          9   0   a.rs:40",
         "  S0 S2: applied=0",
     ];
@@ -207,7 +207,7 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "S2: a thread has waited 6.00 s in recv at a.rs:30",
         "S3: a thread that was started at a.rs:1 has ended",
         "at 0.00 s, S0 restarts",
-        "no calls (calls that a fault blocks do not count)",
+        "no calls, apart from any to an unreachable server",
         "state at 10.00 s:",
         "  S2: commit=2, applied=1",
     ];
@@ -299,7 +299,7 @@ fn a_call_without_effect_lists_its_rpcs_in_order() {
     let expected = [
         "change(2) returned at 4.00 s, after these calls:",
         "  - at 2.00 s: Get 7 ⇒ 1 from S2 (a.rs:9)",
-        "  - from 3.00 s on: 2× Put 7 ⇒ no reply from S2, then 2 (a.rs:9)",
+        "  - from 3.00 s to 4.00 s: 2× Put 7 ⇒ no reply from S2, then 2 (a.rs:9)",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -317,7 +317,7 @@ fn calls_that_are_left_out_are_counted() {
             run.call([0, 1], "Kv.Push", r#"{"shard":8}"#, Some(reply));
         }
         let text = run.report();
-        assert!(text.contains(&format!("S0 from 0.00 s on: {expected} (a.rs:7)")), "{text}");
+        assert!(text.contains(&format!("S0 at 0.00 s: {expected} (a.rs:7)")), "{text}");
     }
 }
 
@@ -330,10 +330,7 @@ fn lost_calls_do_not_count_for_the_reply_that_ends_them() {
         run.call([0, server], "Kv.Push", r#"{"shard":8}"#, reply);
     }
     let text = run.report();
-    assert!(
-        text.contains("S0 from 0.00 s on: Push shard=8 ⇒ true from S3; 7 more calls"),
-        "{text}"
-    );
+    assert!(text.contains("S0 at 0.00 s: Push shard=8 ⇒ true from S3; 7 more calls"), "{text}");
 }
 
 #[test]
@@ -399,10 +396,10 @@ fn a_hung_thread_is_shown_with_nearby_state_writes() {
     }
     run.add(0, Some(0), 26, What::Alive { operation: "recv", since: Some(3 * MS), holder: None });
     let expected = [
-        "changes on S0 since 0.00 s:",
-        "  - +0.0 ms: the waiting thread changes state at a.rs:20",
-        "  - +1.0 ms: another thread changes state at a.rs:40: applied 0 → 1",
-        "  - +2.0 ms: the waiting thread changes state at a.rs:25",
+        "some of the changes on S0 since 0.00 s:",
+        "  - +0.0 ms: the waiting thread takes a lock at a.rs:20",
+        "  - +1.0 ms: another thread takes a lock at a.rs:40: applied 0 → 1",
+        "  - +2.0 ms: the waiting thread takes a lock at a.rs:25",
     ];
     assert_eq!(run.lines()[2..6], expected);
 }
@@ -431,7 +428,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     let expected = [
         "pending since 2.00 s: test: get(k) in shard 8",
         "last changes: S0 config.num 2 → 3 at 1.00 s; S1 config.num 3 → 2 at 2.00 s",
-        "calls and changes that seem to concern shard 8:",
+        "calls and changes that seem to concern shard 8 (all may be correct):",
         "  - S0 at 2.00 s: Push shards=[8, 9] ⇒ false from S1 (a.rs:7)",
     ];
     assert_eq!(lines[..4], expected);
@@ -497,8 +494,8 @@ fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
     let leaving = [kv_state(2, "2, 2", "Leaving, Leaving"), kv_state(2, "2, 2", "Away, Leaving")];
     run.states(0, &[&kv_state(1, "1, 1", "Here, Here"), &leaving[0], &leaving[1]]);
     let text = run.report();
-    let expected = "calls and changes that seem to concern shard 1: - S0: shards[1] Here → Leaving at 3.00 s \
-        at a.rs:40; not on S3";
+    let expected = "calls and changes that seem to concern shard 1 (all may be correct): \
+        - S0: shards[1] Here → Leaving at 3.00 s at a.rs:40; not on S3";
     assert!(text.contains(expected), "{text}");
     assert!(!text.contains("waiting"), "{text}");
 }
@@ -585,9 +582,9 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "pending since 0.00 s: test: get(k) in shard 1",
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
-        "calls and changes that seem to concern shard 1:",
+        "calls and changes that seem to concern shard 1 (all may be correct):",
         "  - S3 at 0.00 s: Push shard=1 ⇒ true from S2 (a.rs:7)",
-        "  - S0 from 2.00 s on: 8× Push shard=1 ⇒ false from S2; 1 more call",
+        "  - S0 from 2.00 s to 9.50 s: 8× Push shard=1 ⇒ false from S2; 1 more call",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",
@@ -616,6 +613,15 @@ fn a_recent_call_is_not_blamed_and_last_calls_are_the_newest() {
     }
     let text = run.report();
     assert!(!text.contains("has not answered") && text.contains("last Put at 2.00 s"), "{text}");
+}
+
+#[test]
+fn an_unnamed_variant_does_not_stand_for_its_whole_method() {
+    let mut run = FakeRun::new();
+    run.call([0, 2], "P.Vote", r#"{"seq":1,"phase":{"Decided":"x"}}"#, Some("1"));
+    run.now = 9900 * MS;
+    run.call([0, 2], "P.Vote", r#"{"seq":1,"phase":{"Prepare":{"round":1}}}"#, Some("1"));
+    assert!(run.report().contains("last Vote of another kind at 0.00 s"));
 }
 
 #[test]

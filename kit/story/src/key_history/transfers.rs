@@ -139,7 +139,7 @@ impl Transfers {
     }
 
     /// Annotates each call with the calls for a newer configuration that its group had already
-    /// answered. For the call at position `lost`, an earlier duplicate counts too.
+    /// answered. At position `lost` and the next, an earlier duplicate with equal reply counts too.
     fn annotate_reordering(&mut self, run: &Run, groups: &Groups, lost: Option<usize>) {
         let mut answered: Vec<(u64, &Step)> = Vec::new();
         for (at, &call) in self.steps.iter().enumerate() {
@@ -148,8 +148,11 @@ impl Transfers {
                 continue;
             };
             let mut methods: BTreeMap<u64, Vec<&str>> = BTreeMap::new();
+            let is_suspect = lost.is_some_and(|lost| at == lost || at == lost + 1)
+                && self.remarks.contains_key(&call);
             for &(number, earlier) in &answered {
-                let is_copy = lost == Some(at) && earlier.label == step.label;
+                let is_copy =
+                    is_suspect && earlier.label == step.label && earlier.reply == step.reply;
                 if (number > own || number == own && is_copy)
                     && earlier.answered_at <= step.t
                     && groups.group_of(&earlier.party) == groups.group_of(&step.party)

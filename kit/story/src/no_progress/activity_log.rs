@@ -219,7 +219,7 @@ impl WriteLogs {
             let is_own = thread == step.thread;
             let (from, who) =
                 if is_own { (0, "the waiting thread") } else { (*own, "another thread") };
-            let entry = log.add(step.t, from, &format!("{who} changes state at {site}"), changes);
+            let entry = log.add(step.t, from, &format!("{who} takes a lock at {site}"), changes);
             let Some(new) = entry.filter(|entry| entry.count == 1) else { continue };
             new.site = site.to_string();
             if is_own {
@@ -247,7 +247,7 @@ impl WriteLogs {
         if after.len() > CONTEXT_LINES + 1 {
             after.splice(1..=after.len() - CONTEXT_LINES, ["..".to_owned()]);
         }
-        let heading = format!("changes on S{server} since {}:", fmt_secs(log.since));
+        let heading = format!("some of the changes on S{server} since {}:", fmt_secs(log.since));
         (log.since + LONG_WAIT_NANOS <= end).then(|| [vec![heading], before, after].concat())
     }
 }

@@ -101,7 +101,7 @@ impl Faults {
             self.other_faults.remove(known?);
             return Some(match fault {
                 Fault::End { kind, servers, .. } => {
-                    format!("a fault ends: {kind} at {}", servers.in_words())
+                    format!("the fault \"{kind}\" ends for {}", servers.in_words())
                 }
                 Fault::Deaf { peer, .. } => format!("S{peer} receives requests again"),
                 _ => format!("a fault ends: {name}"),
@@ -148,8 +148,10 @@ impl Faults {
         let lasting = self.other_faults.iter().filter(|(_, end)| *end > now);
         active.extend(lasting.map(|(name, _)| name.clone()));
         let mut text = format!("at {}, {change}", fmt_secs(*at));
-        if !active.is_empty() {
-            text += &format!("; faults now: {}", active.join(", "));
+        // Do not repeat the only fault, as in "a fault begins: reordering; faults now: reordering".
+        let active = active.join(", ");
+        if !active.is_empty() && !change.ends_with(&active) {
+            text += &format!("; faults now: {active}");
         }
         Some(text)
     }

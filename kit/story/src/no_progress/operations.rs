@@ -56,6 +56,7 @@ struct Timeouts {
 #[derive(Debug, Default)]
 struct RequestSeries {
     since: u64,
+    last: u64,
     count: u64,
     method: String,
     arguments: String,
@@ -225,11 +226,12 @@ impl Operations {
             Vec::from_iter(calls.filter_map(|(key, it)| Some((key.1, it.requests.back()?))));
         last.sort_by_key(|(_, request)| request.since);
         last.drain(..last.len().saturating_sub(MAX_SHARD_CALLS));
-        // A new leader repeats its predecessor's request. Show it only if the reply differs.
+        // A new leader repeats its predecessor's request. Show it only if its outcome differs.
         last.dedup_by_key(|(_, it)| {
             let answer =
                 it.outcomes.iter().rfind(|it| is_leader_reply(it)).map(|it| it.reply.clone());
-            (it.method.clone(), format_numbers(&it.arguments), answer)
+            let has_stopped = it.last + LONG_WAIT_NANOS < end;
+            (it.method.clone(), format_numbers(&it.arguments), answer, has_stopped)
         });
         let mut lines = Vec::new();
         let mut seen_sites = BTreeSet::new();
@@ -315,6 +317,7 @@ impl Operation {
         }
         let request = self.requests.back_mut().expect("there is one now");
         request.count += 1;
+        request.last = request.last.max(call.since);
         let server = call.key.to;
         let reply = reply.map(str::to_owned);
         let known = request.outcomes.iter().position(|it| it.server == server && it.reply == reply);
@@ -376,7 +379,9 @@ impl RequestSeries {
         };
         let times = if count > 1 { format!("{count}× ") } else { String::new() };
         let (since, arguments) = (fmt_secs(self.since), format_arguments(&self.arguments));
-        let when = if self.count > 1 { format!("from {since} on") } else { format!("at {since}") };
+        let last = fmt_secs(self.last);
+        let when =
+            if last == since { format!("at {since}") } else { format!("from {since} to {last}") };
         format!("{when}: {times}{} {arguments} ⇒ {}{more}", self.method, outcomes.join(", then "))
     }
 }

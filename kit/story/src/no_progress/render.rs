@@ -113,11 +113,11 @@ fn heading(period: &Stretch, end: u64) -> String {
     let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
     let messages = period.links.iter().flat_map(|it| it.replies.iter().chain([&it.requests]));
     let has_series = messages.flat_map(|it| &it.fields).any(|field| field.contains(" … "));
-    let legend = if has_series { " (`a … b` means first a, later b)" } else { "" };
+    let legend = if has_series { " (`a … b … c` means first a, later b, last c)" } else { "" };
     match (&period.links[..], &period.stopped[..], &period.inside) {
-        ([], [], None) => "no calls (calls that a fault blocks do not count)".to_owned(),
+        ([], [], None) => "no calls, apart from any to an unreachable server".to_owned(),
         ([], _, None) => {
-            "no recent calls (calls that a fault blocks do not count); the last ones:".to_owned()
+            "no recent calls, apart from any to an unreachable server; the last ones:".to_owned()
         }
         ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
         _ => format!("calls in the {length} since {since}{legend}:"),
@@ -181,7 +181,12 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
             0 => ", still waiting",
             _ => ", no reply",
         };
-        let name = format!("last {} at {} ({route}{result})", link.method, fmt_secs(link.last));
+        // Beside `Vote(Prepare)`, a plain `Vote` is a variant whose name was not recognized.
+        let is_variant = |it: &Link| it.method.starts_with(&format!("{}(", link.method));
+        let has_variants = period.links.iter().chain(&period.stopped).any(is_variant);
+        let other = if has_variants { " of another kind" } else { "" };
+        let name =
+            format!("last {}{other} at {} ({route}{result})", link.method, fmt_secs(link.last));
         let lines = if blocks.len() < detailed { link_lines(&name, "", link) } else { vec![] };
         blocks.push((name, lines));
     }
@@ -300,8 +305,8 @@ fn state_table(heading: &str, fields: &[&Field]) -> Vec<String> {
         let cells = fields.iter().map(|field| field.values[column].1.clone());
         add_column(&mut lines, format!("S{id}"), cells.collect());
     }
-    let long = "changed at (on any server)";
-    for (count, heading) in [(3, long), (2, long), (1, long), (1, "changed at")] {
+    let long = "some lines that change it";
+    for (count, heading) in [(3, long), (2, long), (1, long), (1, "changed by")] {
         let mut wide = lines.clone();
         let cells = Vec::from_iter(fields.iter().map(|field| format_write_sites(field, count)));
         if cells.iter().any(|cell| !cell.is_empty()) {

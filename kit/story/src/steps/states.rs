@@ -95,7 +95,8 @@ impl Steps {
         let party = Party::Server(peer);
         if is_mixed {
             let step = self.all.len();
-            let text = format!("{party} has changed since the test last read its state");
+            let text =
+                format!("{party} has changed by this time (the test did not see in which steps)");
             self.all.push(super::Step {
                 t: event.t,
                 kind: Kind::Summary,

@@ -23,7 +23,7 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// The requirement that this check adds to the course's.
 const LEAK_RULE: &str =
-    "the course allows this, but our rule is that no thread outlives a killed server";
+    "MIT's tests allow this, but here all threads of a server must end after `kill`";
 
 const NO_THREAD_HINT: &str =
     "a caller that has not returned or a cycle of `Arc`s may hold the server";

@@ -90,10 +90,10 @@ pub(crate) fn injection_lines(log: &[Incident]) -> Vec<String> {
     for Incident { at, kind } in log {
         lines.push(match kind {
             IncidentKind::Sweep { name, text } => {
-                format!("the test injects {name} at {at:.3?}: {text}")
+                format!("the test injects {name} at {:.3} s: {text}", at.as_secs_f64())
             }
             IncidentKind::Reached { name, state } => {
-                format!("the test ends {name} at {at:.3?}, when {state}")
+                format!("the test ends {name} at {:.3} s, when {state}", at.as_secs_f64())
             }
             _ => continue,
         });

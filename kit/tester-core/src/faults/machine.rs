@@ -191,7 +191,7 @@ impl SaveObserver for Machine {
                 disk.save_delta(head, kept, snapshot.cloned(), append);
             }
             if save == Save::Interrupted {
-                note_interrupted_write(|| "saves its state".to_owned());
+                note_interrupted_write(|| "makes a save, which is lost".to_owned());
             }
             save == Save::Whole
         });

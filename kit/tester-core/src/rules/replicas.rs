@@ -153,23 +153,25 @@ fn replicas_agree(
 }
 
 /// Returns why two steps may differ at `index`. The views cannot prove that a step installs a
-/// snapshot: an applier may also apply several commands under one lock.
+/// snapshot: an applier may also apply several commands under one lock, and a snapshot may advance
+/// the index by only one. But a missing item suggests a snapshot that omits its table.
 fn likely_cause(index: u64, first: &Step<ReplicaView>, step: &Step<ReplicaView>) -> OtherCause {
     let index_before = |step: &Step<ReplicaView>| Some(step.change()?.0.as_ref()?.0);
+    let states = first.after().as_ref().zip(step.after().as_ref());
+    let is_missing = states.is_some_and(|((_, one), (_, other))| lacks_item(one, other));
     if index_before(step) == Some(index) {
         OtherCause::Code(
             "the state has changed, but the index has not: change both together, and only to apply \
-             a command or a snapshot. `show_replica` must show nothing local",
+             a command or a snapshot. `show_replica` must leave out a server's own data, such as \
+             waiting requests",
         )
     } else if index == 0 {
         OtherCause::View(
-            "`show_replica` must show nothing local, and an index that changes together with the state",
+            "`show_replica` must leave out a server's own data, such as waiting requests. Its \
+             index must change together with the state",
         )
-    } else if index_before(step) == Some(index - 1) && index_before(first) == Some(index - 1) {
-        OtherCause::Code(
-            "check that a command has the same effect on every server. If a server has just \
-             installed a snapshot, the snapshot may lack this field",
-        )
+    } else if !is_missing && [first, step].map(index_before) == [Some(index - 1); 2] {
+        OtherCause::Code("check that a command has the same effect on every server")
     } else {
         OtherCause::Code(
             "if a server has restarted or installed a snapshot, the snapshot may lack this field, \
@@ -177,6 +179,11 @@ fn likely_cause(index: u64, first: &Step<ReplicaView>, step: &Step<ReplicaView>)
              every server",
         )
     }
+}
+
+/// Returns whether the first difference is an item that only one of the states has.
+fn lacks_item(one: &str, other: &str) -> bool {
+    changed_fields(one, other).first().is_some_and(|it| it.old.is_empty() || it.new.is_empty())
 }
 
 /// Returns the first field in which two states differ, whatever the order of their maps and sets.
@@ -236,6 +243,7 @@ mod tests {
             ("", "8: 1", ["no sessions[8]", "sessions[8] = 1"]),
         ] {
             assert_eq!(difference(&state(one), &state(other)).unwrap(), expected);
+            assert_eq!(lacks_item(&state(one), &state(other)), expected.concat().contains("no "));
         }
     }
 }

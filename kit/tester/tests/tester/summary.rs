@@ -209,7 +209,7 @@ fn unobserved_change_is_not_blamed_on_later_lock() {
     fn body(ctx: &Context) {
         writes_while_locked(ctx, false);
     }
-    assert_lines(&report!(body), &["S2 has changed since the test last read", "first 0 → 1"]);
+    assert_lines(&report!(body), &["S2 has changed by this time", "first 0 → 1"]);
 }
 
 #[test]
@@ -456,7 +456,7 @@ fn interrupts_a_save_of_the_second_service(ctx: &Context) {
 #[test]
 fn a_restart_names_its_interrupted_save_and_a_new_server_is_not_a_restart() {
     let report = report!(interrupts_a_save_of_the_second_service);
-    assert_lines(&report, &["(the crash happens while it saves its state)"]);
+    assert_lines(&report, &["(the crash happens while it makes a save,"]);
     assert!(!report.contains("S0 restarts") && !report.contains("first service"), "{report}");
 }
 

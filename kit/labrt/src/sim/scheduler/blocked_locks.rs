@@ -141,13 +141,13 @@ pub(super) fn suggest_fix<'a>(
         ThreadOperation::Sleep if holder.call.is_none() => "release the lock before the sleep",
         _ if !is_wanted => return None,
         _ if holder.call.is_some() => {
-            "release the lock before a call, because the handler waits for it"
+            "release the lock before a call, because a handler needs this lock"
         }
         ThreadOperation::Send => {
-            "release the lock before the send, because the receiver waits for it"
+            "release the lock before the send, because the receiver needs this lock"
         }
         ThreadOperation::Join => {
-            "release the lock before the join, because the other thread waits for it"
+            "release the lock before the join, because the other thread needs this lock"
         }
         _ => return None,
     })

@@ -305,7 +305,7 @@ impl ActiveWorkload {
             }
             trial.injected_count += 1;
             let name = match trial.faults.len() {
-                1 => "its fault".to_owned(),
+                1 => "a fault".to_owned(),
                 _ => format!("fault {}", trial.injected_count),
             };
             Some((next, name))
