@@ -329,7 +329,7 @@ fn leaked_server_fails_a_torture_test_X() {
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     assert!(!output.passed());
-    output.assert_contains(&[LEAK_MESSAGE, "the course allows this"]);
+    output.assert_contains(&[LEAK_MESSAGE, "MIT's tests allow this"]);
 }
 
 #[test]

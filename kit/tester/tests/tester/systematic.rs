@@ -177,7 +177,7 @@ fn one_fault_of_each_kind_is_found_and_named() {
         ("death", &["stops forever"]),
     ] {
         let Some(failed) = run!(with_bug(bug)) else { return };
-        failed.assert_caught(&[&["the servers are wrong"], &["injects its fault at"], words]);
+        failed.assert_caught(&[&["the servers are wrong"], &["injects a fault at"], words]);
     }
 }
 
@@ -221,7 +221,7 @@ fn copies_arrive_newest_first_and_also_after_a_restart() {
 fn a_stall_ends_when_the_workload_advances() {
     let Some(failed) = run!(with_bug("stall")) else { return };
     let step = ["when the first note is old", "when the workload is over"];
-    failed.assert_caught(&[&["ends its fault at "], &step]);
+    failed.assert_caught(&[&["ends a fault at "], &step]);
 }
 
 #[test]

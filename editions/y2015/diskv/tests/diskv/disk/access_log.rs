@@ -47,6 +47,7 @@ pub(super) fn describe_restarts(logs: &DiskLogs) -> String {
         if *was_empty {
             line += " with an empty disk";
         }
+        line += if reads.len() > 1 { " and, in some order" } else { "" };
         let others = reads.iter().filter(|(name, _)| *name != file);
         for (name, &size) in reads.get_key_value(file).into_iter().chain(others).take(MAX_LISTED) {
             line += &format!(", {}", describe_read(name, size));
