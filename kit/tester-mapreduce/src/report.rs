@@ -314,7 +314,7 @@ impl<'a> ReportView<'a> {
             What::Call(call) => self.format_call(index, call),
             What::State(_) => {
                 format!(
-                    "changed its state outside its RPC handlers, at this time or earlier: {}",
+                    "changed its state at this time or earlier, probably outside its RPC handlers: {}",
                     self.state_diff(index).unwrap_or_default()
                 )
             }

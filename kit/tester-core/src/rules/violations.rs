@@ -237,7 +237,10 @@ fn violation_lines(rule: &str, broken: &Broken) -> Vec<String> {
         ("before", before.as_ref().filter(|view| !view.is_empty()).map(short)),
         ("after", Some(after).filter(|view| !view.is_empty()).map(short)),
         ("saved", load_site.and(origin.lock_site).map(|_| saved)),
-        ("loaded", load_site.map(|site| format!("its state on restart, at {}", location(site)))),
+        (
+            "loaded",
+            load_site.map(|site| format!("its state when it started, at {}", location(site))),
+        ),
     ];
     let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
     let first = format!("S{} breaks {name}: {text}", origin.server_id);

@@ -21,8 +21,8 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
     if !is_latest || !after.has(own) || copies.count() < servers.majority() {
         return Ok(());
     }
-    let hint = "this step is probably correct, because a majority has its entry. Check how an \
-                earlier leader counted the copies of the other entry (rules 4 and 5)";
+    let hint = "this step is probably correct, because a majority has its entry. Check how the \
+                other entry was committed: by an earlier leader (rules 4 and 5), or at a restart";
     Err(broken.or_hint(hint))
 }
 
