@@ -397,9 +397,9 @@ fn a_hung_thread_is_shown_with_nearby_state_writes() {
     run.add(0, Some(0), 26, What::Alive { operation: "recv", since: Some(3 * MS), holder: None });
     let expected = [
         "some of the changes on S0 since 0.00 s:",
-        "  - +0.0 ms: the waiting thread takes a lock at a.rs:20",
-        "  - +1.0 ms: another thread takes a lock at a.rs:40: applied 0 → 1",
-        "  - +2.0 ms: the waiting thread takes a lock at a.rs:25",
+        "  - +0.0 ms: the waiting thread changes data at a.rs:20",
+        "  - +1.0 ms: another thread changes data at a.rs:40: applied 0 → 1",
+        "  - +2.0 ms: the waiting thread changes data at a.rs:25",
     ];
     assert_eq!(run.lines()[2..6], expected);
 }

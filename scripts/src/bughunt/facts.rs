@@ -76,7 +76,7 @@ impl Function {
 
 pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> bool {
     let mut count = 0;
-    for line in report.lines() {
+    for line in &lines_with_remarks(report) {
         if fact
             .alternatives
             .iter()
@@ -89,6 +89,21 @@ pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> 
         Occurrences::Never => count == 0,
         Occurrences::AtLeast(min) => count >= min,
     }
+}
+
+/// Returns the lines of a report. A remark such as `(reply lost)` belongs to its step, even if it
+/// did not fit on that line.
+fn lines_with_remarks(report: &str) -> Vec<String> {
+    let mut lines: Vec<String> = Vec::new();
+    for line in report.lines() {
+        match lines.last_mut() {
+            Some(last) if line.starts_with(' ') && line.trim_start().starts_with('(') => {
+                last.push_str(line);
+            }
+            _ => lines.push(line.to_owned()),
+        }
+    }
+    lines
 }
 
 fn has_pattern(line: &str, pattern: &Pattern, functions: &FunctionIndex) -> bool {
@@ -128,6 +143,7 @@ mod tests {
             ("rule 1", "rule 12, rule 1.", "rule 12"),
             ("log", "log=[]", "prev_log_index"),
             ("S4 + waits", "waits: S4", "S4\nwaits"),
+            ("Put + lost", "Put\n  (reply lost)", "Put\n  Get (reply lost)"),
             ("a + b | c", "c", "a"),
             ("twice vote", "vote\nvote", "vote vote"),
             ("never saved", "unsaved", "not saved"),

@@ -219,7 +219,7 @@ impl WriteLogs {
             let is_own = thread == step.thread;
             let (from, who) =
                 if is_own { (0, "the waiting thread") } else { (*own, "another thread") };
-            let entry = log.add(step.t, from, &format!("{who} takes a lock at {site}"), changes);
+            let entry = log.add(step.t, from, &format!("{who} changes data at {site}"), changes);
             let Some(new) = entry.filter(|entry| entry.count == 1) else { continue };
             new.site = site.to_string();
             if is_own {
