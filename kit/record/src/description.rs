@@ -223,13 +223,15 @@ impl Changes {
             return;
         }
         let path = field_name(path).to_owned();
-        let (old, new) = (old.to_owned(), new.to_owned());
+        let old = old.to_owned();
+        let new = new.to_owned();
         self.0.push(Change { path, old, new, is_of_items: false, is_in_some: false });
     }
 
     fn push_items(&mut self, path: String, old: &[&str], new: &[&str]) {
         if !(old.is_empty() && new.is_empty()) {
-            let (old, new) = (old.join(", "), new.join(", "));
+            let old = old.join(", ");
+            let new = new.join(", ");
             self.0.push(Change { path, old, new, is_of_items: true, is_in_some: false });
         }
     }

@@ -22,7 +22,8 @@ pub(super) fn find(tested: &Path, binary: &str) -> Vec<String> {
     for files in labs.iter().map(|lab| library_files(lab)).chain([test_files(tested, binary)]) {
         for file in files.iter().filter(|file| needs_parsing(&packages::read(file))) {
             let sources = read_crate(vec![files[0].clone(), file.clone()], workspace);
-            let (root, source) = (&sources[0], &sources[1]);
+            let root = &sources[0];
+            let source = &sources[1];
             let has_import = LabstdImport::detect(&root.tokens) != LabstdImport::Missing;
             let std = if has_import { "std" } else { "labstd" };
             let mut unreported = Vec::from_iter(ATOMIC_TYPES.split(' '));

@@ -195,7 +195,8 @@ impl Progress {
         }
 
         let client = first.map(|(_, operation)| &operation.client);
-        let (faults, names) = (&self.faults, &self.server_names);
+        let faults = &self.faults;
+        let names = &self.server_names;
         period.links = self.rpc_stats.active_since(cutoff, client, &period.behind, faults, names);
         period.stopped = self.rpc_stats.stopped_links(&period.links, client, &self.faults);
         // A deadlock's message already lists the threads, whose locks make the states unreadable.

@@ -98,7 +98,8 @@ fn order_of_holders<R: Default + Sync + 'static>(
     hold: fn(&R, usize, &mut dyn FnMut()),
 ) -> Vec<usize> {
     let run = simulate(seed, move || {
-        let (lock, order) = (&R::default(), &AtomicU32::new(0));
+        let lock = &R::default();
+        let order = &AtomicU32::new(0);
         let take_turn = move |number| {
             let mut turn = 0;
             hold(lock, number, &mut || turn = order.fetch_add(1, Relaxed));

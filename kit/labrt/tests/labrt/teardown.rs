@@ -184,7 +184,8 @@ fn a_destructor_that_polls_forever_is_leaked() {
 fn a_destructor_that_polls_a_contended_lock_is_leaked() {
     assert_teardown(0, 1, |counter| {
         let mutex = Arc::new(Mutex::new(false));
-        let (waited_for, polled) = (Arc::clone(&mutex), Arc::clone(&mutex));
+        let waited_for = Arc::clone(&mutex);
+        let polled = Arc::clone(&mutex);
         thread::spawn(move || {
             let _guard = mutex.lock();
             thread::sleep(1000 * MS);

@@ -15,7 +15,8 @@ const MAX_SKIPS: u32 = 8;
 /// Lets this thread sleep with a lock and immediately lock again, while another thread calls `wait`.
 fn assert_waiter_gets_in<G, W>(lock: impl Fn() -> G, wait: impl Fn() -> W + Sync) {
     for hold in [10, 100].map(Duration::from_millis) {
-        let (has_started, has_finished) = (AtomicBool::new(false), AtomicBool::new(false));
+        let has_started = AtomicBool::new(false);
+        let has_finished = AtomicBool::new(false);
         let mut skips = 0;
         thread::scope(|scope| {
             let mut guard = lock();
