@@ -25,7 +25,7 @@ const MAX_SUGGESTIONS: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Patch {
-    /// Folder and file name: `raft/forgets-vote`.
+    /// Folder and file name: `raft/restart-forgets-vote`.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
     /// The text of the patch, with its header.

@@ -273,7 +273,7 @@ impl KeyHistory<'_> {
         let mut values =
             Vec::from_iter(self.suspect_writes.iter().flat_map(|it| it.value).map(Into::into));
         // Abbreviated steps keep the texts in `values`. A shard controller has no key, so keep the
-        // field with the configuration's number instead.
+        // field with the configuration's number instead, as in `num 3 → 4`.
         values.push(if info.has_keys { info.key.clone() } else { format!("{CONFIG_NUM_FIELD} ") });
         Evidence { values, shown_in_full, remarks, key_info: Some(info), ..Evidence::default() }
     }

@@ -141,7 +141,7 @@ impl<'a> ReportView<'a> {
         recent.filter_map(Step::call).filter(is_poll).count() >= POLLING_CALLS
     }
 
-    /// Formats the stall of a coordinator's thread that most likely explains the failure.
+    /// Formats the stall of a coordinator's thread that may explain the failure.
     ///
     /// This is the latest stall during which a worker reported a task or the job ended, and the
     /// lines show these events too. For example, `done` returns true while the thread that renames

@@ -1,9 +1,10 @@
 //! Restarts the test binary without the tester's logger if the code under test installs its own.
 //!
-//! A process has one logger, and the tester cannot know in advance whether a test will install one.
-//! For example, with `RUST_LOG=debug` the tester installs its logger, and then a student's
-//! `env_logger::init()` panics. The binary starts again, and leaves the logger to the student. With
-//! `VERBOSE` or `LAB_BUNDLE`, the user has asked for the tester's logger, so there is no restart.
+//! A process has one logger. The tester searches the sources for a call such as
+//! `env_logger::init()`, but can miss one, for example inside a dependency. With `RUST_LOG=debug`
+//! the tester then installs its logger, and that call panics. The binary starts again, and leaves
+//! the logger to the student. With `VERBOSE` or `LAB_BUNDLE`, the user has asked for the tester's
+//! logger, so there is no restart.
 
 use std::panic::PanicHookInfo;
 

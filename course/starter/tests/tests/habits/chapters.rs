@@ -24,7 +24,7 @@ fn every_example_of_a_chapter_is_in_this_file() {
             count += check_examples(&chapter, include_str!("chapters.rs"));
         }
     }
-    assert!(count > 0);
+    assert!(count >= 5, "a chapter has lost its Rust example");
 }
 
 fn save_note(folder: &Path, text: &str) -> io::Result<()> {
