@@ -97,6 +97,16 @@ impl Replay {
         Some(Shell::HERE.line(variables.iter().map(String::as_str), &command))
     }
 
+    /// Returns the command that plays a scenario's file with this seed in the browser.
+    #[doc(hidden)]
+    pub fn web_line(&self, file: &[u8]) -> String {
+        let Replay { package, seed, .. } = self;
+        let file = Shell::HERE.quoted(file);
+        let command = format!("cargo lab play {package} {file} --web --seed {seed:#x}");
+        let variables = self.variables_except(&["LAB_SEED", "VERBOSE"]);
+        Shell::HERE.line(variables.iter().map(String::as_str), &command)
+    }
+
     fn variable(&self, name: &str) -> Option<&str> {
         self.variables.iter().find(|(other, _)| other == name).map(|(_, value)| &**value)
     }

@@ -10,10 +10,15 @@
 mod clock_commands;
 mod commands;
 mod controller;
+mod failures;
+mod frames;
 mod interactive;
 mod lab;
+mod last_frame;
+mod painter;
 mod parser;
 mod participants;
+mod partition;
 mod pending_messages;
 mod player;
 mod random_commands;
@@ -29,11 +34,15 @@ pub use commands::Command;
 pub use controller::Stage;
 pub use lab::{Lab, States};
 pub use labrpc::Message;
+#[doc(hidden)]
+pub use painter::{Painter, read_view};
 pub use parser::Arguments;
 pub use participants::{client, name};
 pub use pending_messages::Messages;
 #[doc(hidden)]
 pub use random_commands::Moves;
+#[doc(hidden)]
+pub use record::frame::{Entry, Party, Status};
 #[doc(hidden)]
 pub use test_runner::test_cases;
 pub use test_runner::{test_own, test_text};

@@ -16,8 +16,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 use indicatif::ProgressBar;
-use printing::{Shell, escaped_name};
+use printing::escaped_name;
 use record::FailureKind;
+use record::replay::Replay;
 use record::search::{ALLOW_REFUSALS, End, Question};
 
 use super::player::Player;
@@ -99,10 +100,12 @@ pub(crate) fn run(options: &Search) -> Result<bool> {
             "warning: it has passed in a new process; does a `static` keep state between runs?\n",
         )?;
     }
-    let file = Shell::HERE.quoted(path.as_os_str().as_encoded_bytes());
+    let mut replay = Replay::default();
+    replay.package = player.package().to_owned();
+    replay.seed = found.seeds[0];
     print(&format!("saved {}\n{note}", source.name))?;
-    print("to stop at its failure, where `undo` steps back and `show` prints the state:\n")?;
-    print(&format!("    cargo lab play {} {file} -i\n", player.package()))?;
+    print("to see its failure in the browser (with -i in place of --web, at the prompt):\n")?;
+    print(&format!("    {}\n", replay.web_line(path.as_os_str().as_encoded_bytes())))?;
     Ok(true)
 }
 

@@ -312,7 +312,8 @@ fn a_search_shrinks_a_run_that_panics_aborts_or_spins() {
         let path = ROOT.join(bug);
         let _ = fs::remove_file(&path);
         let search = format!("search raft --tries 2 --seed 1 --save ./{bug}");
-        check(run(&search, bug, ""), 1, &[failure, "FAIL ", "cargo lab play raft"]);
+        let web = format!("cargo lab play raft ./{bug} --web --seed 0x");
+        check(run(&search, bug, ""), 1, &[failure, "FAIL ", &web]);
         let script = fs::read_to_string(&path).unwrap();
         let lines = script.lines().filter(|line| !line.starts_with('#'));
         // The seed, the servers, the mark, an election and a start.

@@ -2,14 +2,22 @@
 
 use crate::run::locks::Shared;
 
+#[derive(Clone, Debug)]
+pub(crate) struct ScenarioFile {
+    pub(crate) path: String,
+    /// The seed in the file, which replaces the test's.
+    pub(crate) seed: Option<u64>,
+}
+
 pub(crate) struct ScenarioQueue {
-    seeds: Vec<Option<u64>>,
+    /// A scenario in Rust has no file.
+    files: Vec<Option<ScenarioFile>>,
     current: Shared<usize>,
 }
 
 impl ScenarioQueue {
-    pub(crate) fn new(seeds: Vec<Option<u64>>) -> Self {
-        ScenarioQueue { seeds, current: Shared::new(0) }
+    pub(crate) fn new(files: Vec<Option<ScenarioFile>>) -> Self {
+        ScenarioQueue { files, current: Shared::new(0) }
     }
 
     /// Returns the index of the scenario that the body must play.
@@ -17,14 +25,14 @@ impl ScenarioQueue {
         self.current.get()
     }
 
-    pub(super) fn seed(&self) -> Option<u64> {
-        *self.seeds.get(self.current())?
+    pub(super) fn file(&self) -> Option<ScenarioFile> {
+        self.files.get(self.current())?.clone()
     }
 
     /// Advances to the next scenario. After the last one, wraps around and returns false.
     pub(super) fn advance(&self) -> bool {
         self.current.with(|current| {
-            *current = (*current + 1) % self.seeds.len().max(1);
+            *current = (*current + 1) % self.files.len().max(1);
             *current > 0
         })
     }

@@ -1,4 +1,4 @@
-//! Implements the scenario commands that advance time. Each is an *exchange*: some clocks run while
+//! Implements the scenario commands that advance time. Most are an *exchange*: some clocks run while
 //! a policy delivers, drops or keeps each message.
 
 use labrpc::Message;
@@ -12,6 +12,9 @@ use crate::ms;
 
 /// The clocks run in steps of this length, and a message takes one step.
 const CLOCK_STEP: Duration = ms(5);
+
+/// How long a message travels during `flow`.
+const LATENCY: Duration = ms(record::frame::LATENCY_MS);
 
 /// An exchange is quiet once it has seen only repeated messages for this long.
 const QUIET_PERIOD: Duration = ms(1000);
@@ -97,10 +100,44 @@ impl Stage {
 
     /// Runs all clocks for this time, and delivers all messages that are not held.
     pub fn run(&self, time: Duration) {
+        self.exchange(&self.running_parties(), Limit::Time(time), &|_| Fate::Arrives, &|| false);
+        self.assign_ids();
+    }
+
+    /// Implements [`Lab::flow`](super::Lab::flow). Calls `read_states` after each step with traffic.
+    ///
+    /// The page plays ahead, and shortens the line when the user pauses. So a step must not depend
+    /// on how many steps follow.
+    pub(super) fn flow(&self, mut time: Duration, read_states: &dyn Fn()) {
+        let parties = self.running_parties();
+        while !time.is_zero() {
+            let step = time.min(CLOCK_STEP);
+            time -= step;
+            let last_id = self.queue.with(|queue| queue.last_id);
+            self.advance_clocks(&parties, step);
+            let due = self.queue.with(|queue| {
+                queue.add_age(last_id, step);
+                queue.take(&|envelope| !envelope.is_held && envelope.age >= self.latency(envelope))
+            });
+            if !due.is_empty() || self.queue.with(|queue| queue.last_id) > last_id {
+                for envelope in due {
+                    self.deliver_one(envelope);
+                }
+                read_states();
+            }
+        }
+        self.assign_ids();
+    }
+
+    /// Returns how long a message travels. A partition stops it halfway.
+    fn latency(&self, envelope: &Envelope) -> Duration {
+        if self.crosses_partition(envelope) { LATENCY / 2 } else { LATENCY }
+    }
+
+    fn running_parties(&self) -> Vec<usize> {
         let mut parties = self.parties.all();
         self.is_down.with(|is_down| parties.retain(|&party| is_down.get(party) != Some(&true)));
-        self.exchange(&parties, Limit::Time(time), &|_| Fate::Arrives, &|| false);
-        self.assign_ids();
+        parties
     }
 
     /// Runs the clocks of these parties, and gives each message that is not held its `fate`. Returns
@@ -202,6 +239,8 @@ impl Stage {
 
     /// Advances these parties' clocks, and waits until all threads are blocked.
     pub(super) fn advance_clocks(&self, parties: &[usize], time: Duration) {
+        self.frames.capture_step(self);
+        self.frames.add_time(time);
         parties.iter().copied().for_each(clocks::resume);
         thread::sleep(time);
         parties.iter().copied().for_each(clocks::stop);

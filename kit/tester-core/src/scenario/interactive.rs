@@ -8,8 +8,9 @@ use record::FailureKind;
 use record::bundle::{FACTS, FAILURE, FINDING, FORMAT, Facts, SERVERS};
 use record::scenario::{Ending, Event, Request};
 
+use super::frames::FrameRecorder;
 use super::player::{Observer, Player};
-use super::test_runner;
+use super::{last_frame, test_runner};
 use crate::driver::recording;
 use crate::driver::single_run::{Replay, StuckReporter, Test, run_once};
 use crate::report::bundle::Draft;
@@ -32,7 +33,8 @@ pub(super) fn serve(name: TestName, player: &Player, request: &Path) {
     options.config.seed = script.seed.unwrap_or(options.config.seed);
     send(&Event::Seed(options.config.seed));
     let play = player.play;
-    let observer = Observer { listener: Some(send), ..Observer::default() };
+    let frames = Arc::new(FrameRecorder::from_env());
+    let observer = Observer { listener: Some(send), frames, ..Observer::default() };
     let [run_observer, stuck_observer] = [observer.clone(), observer.clone()];
     let test = test_runner::build_test(name, vec![script], move |context, script| {
         play(context, script, &run_observer);
@@ -107,6 +109,7 @@ fn write_bundle(
 
 /// Sends the result and returns its report, which is short because the transcript has the steps.
 fn send_result(observer: &Observer, outcome: &Outcome) -> String {
+    last_frame::print(observer, outcome);
     let mut report = Vec::new();
     if let Some(failure) = outcome.failure() {
         report.extend(observer.transcript.with(|transcript| transcript.location.take()));

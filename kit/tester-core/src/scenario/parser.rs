@@ -13,7 +13,7 @@ const MAX_TIME: Duration = Duration::from_secs(60);
 pub struct Arguments {
     /// `SERVER`, `CLIENT`, or `PARTY` for both.
     pub party: usize,
-    /// `SERVERS`, of which there is at least one, or `PEER` for exactly one.
+    /// `SERVERS` or `PARTIES`, of which there is at least one, or `PEER` for exactly one.
     pub peers: Vec<usize>,
     /// `TIME`, such as `300ms` or `2s`.
     pub time: Duration,
@@ -170,14 +170,8 @@ impl Matcher<'_> {
                 }
                 "PARTY" => found.party = self.party(self.parties)?,
                 "PEER" => found.peers.push(self.party(servers)?),
-                "SERVERS" => {
-                    found.peers.push(self.party(servers)?);
-                    while let Some(peer) = self.party(servers) {
-                        if !found.peers.contains(&peer) {
-                            found.peers.push(peer);
-                        }
-                    }
-                }
+                "SERVERS" => self.add_parties(servers, &mut found.peers)?,
+                "PARTIES" => self.add_parties(self.parties, &mut found.peers)?,
                 "TIME" => {
                     found.time =
                         self.value("a time such as 300ms or 2s, up to 60s", parse_duration)?;
@@ -200,6 +194,16 @@ impl Matcher<'_> {
         } else {
             self.value("the end of the line", |_| None)
         }
+    }
+
+    fn add_parties(&mut self, choices: PartyCounts, found: &mut Vec<usize>) -> Option<()> {
+        found.push(self.party(choices)?);
+        while let Some(party) = self.party(choices) {
+            if !found.contains(&party) {
+                found.push(party);
+            }
+        }
+        Some(())
     }
 
     fn messages(&mut self) -> Option<Messages> {

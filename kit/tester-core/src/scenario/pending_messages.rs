@@ -3,6 +3,7 @@
 use std::fmt;
 
 use labrpc::Message;
+use labrt::time::Duration;
 
 use super::participants::name;
 
@@ -25,6 +26,10 @@ pub enum Messages {
 
 pub(super) struct Envelope {
     pub(super) message: Message,
+    /// Identifies the message in frames.
+    pub(super) id: u64,
+    /// How long it has travelled during `flow`.
+    pub(super) age: Duration,
     /// Assigned only if the message outlasts a command, to keep the numbers small.
     pub(super) number: Option<u64>,
     pub(super) is_held: bool,
@@ -34,10 +39,6 @@ pub(super) struct Envelope {
 }
 
 impl Envelope {
-    pub(super) fn new(message: Message) -> Self {
-        Envelope { message, number: None, is_held: false, is_copy: false, is_callback: false }
-    }
-
     /// Returns the caller and the callee.
     pub(super) fn endpoints(&self) -> (usize, usize) {
         let parties = self.message.caller().zip(self.message.callee());
@@ -67,12 +68,15 @@ impl Envelope {
     /// Names the sender, the receiver and the method.
     pub(super) fn label(&self) -> String {
         let (from, to) = self.route();
+        let reply = if self.message.is_reply() { " reply" } else { "" };
+        format!("{} → {} {}{reply}", name(from), name(to), self.method())
+    }
+
+    pub(super) fn method(&self) -> String {
         let request = self.message.content().filter(|_| !self.message.is_reply());
         let (method, _) =
             record::variant::named(self.message.method(), request.unwrap_or_default());
-        let method = method.rsplit('.').next().unwrap_or_default();
-        let reply = if self.message.is_reply() { " reply" } else { "" };
-        format!("{} → {} {method}{reply}", name(from), name(to))
+        method.rsplit('.').next().unwrap_or_default().to_owned()
     }
 }
 
@@ -93,10 +97,33 @@ impl fmt::Display for Envelope {
 pub(super) struct MessageQueue {
     pub(super) envelopes: Vec<Envelope>,
     pub(super) total_sent: u64,
+    pub(super) last_id: u64,
     last_number: u64,
 }
 
 impl MessageQueue {
+    pub(super) fn push(&mut self, message: Message, is_copy: bool) {
+        self.last_id += 1;
+        self.envelopes.push(Envelope {
+            message,
+            id: self.last_id,
+            age: Duration::ZERO,
+            number: None,
+            is_held: false,
+            is_copy,
+            is_callback: false,
+        });
+    }
+
+    /// Lets the messages up to this id travel, unless they are held.
+    pub(super) fn add_age(&mut self, last_id: u64, time: Duration) {
+        for envelope in &mut self.envelopes {
+            if envelope.id <= last_id && !envelope.is_held {
+                envelope.age += time;
+            }
+        }
+    }
+
     pub(super) fn take(&mut self, is_chosen: &dyn Fn(&Envelope) -> bool) -> Vec<Envelope> {
         self.envelopes.extract_if(.., |envelope| is_chosen(envelope)).collect()
     }

@@ -12,7 +12,7 @@ use super::Lab;
 use super::player::{Observer, Player};
 use super::script::Script;
 use super::{interactive, random_search};
-use crate::driver::scenario_queue::ScenarioQueue;
+use crate::driver::scenario_queue::{ScenarioFile, ScenarioQueue};
 use crate::driver::single_run::Test;
 use crate::driver::{must_run_serially, run_test};
 use crate::run::context::Context;
@@ -150,8 +150,9 @@ pub(super) fn build_test(
     scripts: Vec<Script>,
     play: impl Fn(&Context, &Script) + Send + Sync + 'static,
 ) -> Test {
-    let scenarios =
-        Arc::new(ScenarioQueue::new(scripts.iter().map(|script| script.seed).collect()));
+    let files =
+        scripts.iter().map(|it| Some(ScenarioFile { path: it.name.clone(), seed: it.seed }));
+    let scenarios = Arc::new(ScenarioQueue::new(files.collect()));
     let own = Arc::clone(&scenarios);
     let body = Arc::new(move |context: &Context| {
         if let Some(script) = scripts.get(own.current()) {

@@ -16,6 +16,10 @@ pub(super) enum AbortReason {
 pub(super) struct Transcript {
     /// Why the run has failed, unless a check has.
     pub(super) abort_reason: Option<AbortReason>,
+    /// The message with which the stage has ended the run, without the location.
+    pub(super) stop_message: Option<String>,
+    /// The party that blocks, spins or floods the network, with the source line if it is known.
+    pub(super) suspect: Option<(usize, Option<String>)>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.
     pub(super) location: Option<String>,
     /// Each distinct line with its repeat count.

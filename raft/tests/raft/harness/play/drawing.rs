@@ -31,6 +31,10 @@ impl Drawing {
         Drawing { rows: (0..servers).map(|_| Row::default()).collect(), commands: Vec::new() }
     }
 
+    pub(super) fn command(&self, entry: Entry) -> Option<&str> {
+        self.commands.iter().rfind(|(known, _)| *known == entry).map(|(_, command)| &**command)
+    }
+
     pub(super) fn table(&self) -> States {
         let last = self.rows.iter().flat_map(|row| &row.view).map(|view| view.last().0).max();
         let end = last.unwrap_or(0);
@@ -58,10 +62,7 @@ impl Drawing {
         for index in indexes {
             let mut text = match view.term_at(index) {
                 _ if index <= view.snapshot_index => "░".repeat(WIDTH),
-                Some(term) => {
-                    let known = self.commands.iter().rfind(|(entry, _)| *entry == (index, term));
-                    format!("{term} {}", known.map_or("?", |(_, command)| command))
-                }
+                Some(term) => format!("{term} {}", self.command((index, term)).unwrap_or("?")),
                 None => break,
             };
             if text.chars().count() > WIDTH {

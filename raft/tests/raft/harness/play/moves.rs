@@ -4,8 +4,7 @@ use tester::scenario::{Lab, Moves};
 
 use super::{Play, Row};
 
-pub(super) fn add_all(play: &Play, moves: &mut Moves) {
-    let rows = &play.drawing.borrow().rows;
+pub(super) fn add_all(play: &Play, rows: &[Row], moves: &mut Moves) {
     // Before part 2C a server saves nothing, and may forget its vote.
     let saves = play.cluster().total_saved() > 0;
     moves.add("run", 2, "run 200ms".to_owned());

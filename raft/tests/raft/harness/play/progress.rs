@@ -2,12 +2,15 @@
 
 use tester::scenario::Lab;
 
-use super::{FILLER, Play, ms};
+use super::{Play, ms};
 
 impl Play {
     /// Runs the servers that are up, for at most the ten seconds that the course gives to an
     /// agreement. They must catch up with a leader, which must then apply a new command.
     pub(crate) fn expect_progress(&self) {
+        if self.stage.is_partitioned() {
+            self.stage.refuse("the network is partitioned; `heal` it first");
+        }
         let up = self.cluster().status().living_servers();
         if up.len() <= self.stage.servers() / 2 {
             self.stage.refuse("no majority is up");
@@ -15,7 +18,7 @@ impl Play {
         for server in 0..self.stage.servers() {
             self.stage.fail_held_calls_of(server);
         }
-        let command = format!("{FILLER}{}", self.drawing.borrow().commands.len());
+        let command = self.new_filler();
         let mut offered_in_term = 0;
         let mut obstacle = String::new();
         for _ in 0..100 {

@@ -1,0 +1,77 @@
+//! Tests the frames that `lab play --web` gets from Raft's scenarios.
+
+mod player;
+
+use player::play;
+
+/// Returns a complete frame with the state after these commands, which have `;` between them.
+fn frame_after(commands: &str) -> String {
+    let text = format!("servers 3;{commands};show").replace(';', "\n");
+    play(&text, Some(text.lines().count())).0.remove(0)
+}
+
+#[test]
+fn a_short_flow_is_a_prefix_of_a_longer_one() {
+    let start = "servers 5\nelect S0 by S1 S2\nstart S0 a\npartition S0 S1";
+    let (long, _) = play(&format!("{start}\nflow 2s"), Some(1));
+    for ms in [5, 20, 45, 300, 615, 1000, 1995] {
+        let (mut short, _) = play(&format!("{start}\nflow {ms}ms"), Some(1));
+        // Only the last frame of a line numbers the messages.
+        assert!(short.pop().unwrap().starts_with(&format!(r#"{{"ms":{ms},"#)));
+        assert!(long.starts_with(&short), "{ms} ms");
+    }
+}
+
+#[test]
+fn a_partitioned_leader_loses_its_entry() {
+    let split = "elect S0 by S1;partition S0;start S0 a;elect S1 by S2;start S1 b;flow 300ms";
+    let stored = r#""log":[{"epoch":1,"text":"a","status":"stored"}]"#;
+    let applied = r#""log":[{"epoch":2,"text":"b","status":"applied"}]"#;
+    let frame = frame_after(split);
+    assert_eq!([stored, applied].map(|log| frame.matches(log).count()), [1, 2], "{frame}");
+    let frame = frame_after(&format!("{split};heal;flow 500ms;crash S0"));
+    assert_eq!([stored, applied].map(|log| frame.matches(log).count()), [0, 3], "{frame}");
+}
+
+#[test]
+fn a_server_offers_only_the_actions_that_apply() {
+    let frame = frame_after("elect S0 by S1;start S0 a;run 300ms;snapshot S1;crash S2");
+    for (verb, expected) in [
+        ("start", [true, false, false]),
+        ("timeout", [false, true, false]),
+        ("snapshot", [true, false, false]),
+        ("crash", [true, true, false]),
+        ("restart", [false, false, true]),
+    ] {
+        let offered = [0, 1, 2].map(|server| frame.contains(&format!("\"{verb} S{server}")));
+        assert_eq!(offered, expected, "{verb}: {frame}");
+    }
+}
+
+#[test]
+fn a_frame_has_only_the_changed_end_of_a_log() {
+    let (frames, _) = play("servers 3\nelect S0 by S1\nstart S0 a b\nstart S0 c", Some(1));
+    let end = r#""log_offset":2,"log":[{"epoch":1,"text":"c","status":"stored"}]"#;
+    let last = frames.last().unwrap();
+    assert!(last.contains(end) && last.contains("c gets index 3 in term 1"), "{last}");
+}
+
+#[test]
+fn a_saved_script_passes_whichever_command_cannot_be_followed() {
+    for commands in [
+        "deliver 7",
+        "drop 7",
+        "copy S0 to S1",
+        "hold 7",
+        "release 7",
+        "start S0 a",
+        "snapshot S0",
+        "elect S0 by S1\ntimeout S0",
+        "partition S0\nelect S0 by S1",
+        "partition S0\nexpect progress",
+    ] {
+        let (frames, end) = play(&format!("servers 3\nallow refusals\n{commands}"), Some(1));
+        assert!(frames.last().unwrap().contains(r#""is_refusal":true"#), "{commands}");
+        assert!(end.contains(r#""failure":null"#), "{commands}: {end}");
+    }
+}

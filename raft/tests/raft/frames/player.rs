@@ -1,0 +1,36 @@
+//! Plays scenarios in this test binary as `lab play --web` does. Other labs include this file too.
+
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+/// Returns the JSON of each frame from `first_line` on, and the event that ends the run.
+pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, String) {
+    let name = format!("request-{}-{:?}", std::process::id(), std::thread::current().id());
+    let request = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
+    fs::write(&request, format!(r#"{{"name": "f", "text": {text:?}, "seed": 1}}"#)).unwrap();
+    let mut command = Command::new(std::env::current_exe().unwrap());
+    command.args(["my_scenarios", "--nocapture"]).env("SCENARIO_REQUEST", &request);
+    command.envs(first_line.map(|line| ("SCENARIO_FRAMES", line.to_string())));
+    let output = String::from_utf8(command.output().unwrap().stderr).unwrap();
+    fs::remove_file(request).unwrap();
+    let frames = output.lines().filter_map(|line| line.strip_prefix("\u{1e}frame "));
+    let end = output.lines().find(|line| line.contains(r#""hash":"#)).expect(&output);
+    (frames.map(str::to_owned).collect(), end.to_owned())
+}
+
+#[test]
+fn frames_change_no_trace_hash() {
+    let mut count = 0;
+    for entry in fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/scenarios")).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_file() {
+            let text = fs::read_to_string(&path).unwrap() + "partition S0\nflow 500ms\n";
+            let (frames, end) = play(&text, Some(1));
+            assert!(!frames.is_empty() && end.contains(r#""failure":null"#), "{end}");
+            assert_eq!(play(&text, None), (Vec::new(), end), "{}", path.display());
+            count += 1;
+        }
+    }
+    assert!(count > 0);
+}
