@@ -2,13 +2,7 @@
 
 mod player;
 
-use player::play;
-
-/// Returns a complete frame with the state after these commands, which have `;` between them.
-fn frame_after(commands: &str) -> String {
-    let text = format!("servers 3;{commands};show").replace(';', "\n");
-    play(&text, Some(text.lines().count())).0.remove(0)
-}
+use player::{frame_after, play};
 
 #[test]
 fn a_short_flow_is_a_prefix_of_a_longer_one() {

@@ -19,6 +19,24 @@ pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, Strin
     (frames.map(str::to_owned).collect(), end.to_owned())
 }
 
+/// Returns a complete frame with the state after these commands, which have `;` between them.
+pub(super) fn frame_after(commands: &str) -> String {
+    let text = format!("servers 3;{commands};show").replace(';', "\n");
+    play(&text, Some(text.lines().count())).0.remove(0)
+}
+
+/// Checks that a frame has all texts of `shown`, and none of `absent`.
+#[allow(dead_code, reason = "Raft's tests do not use it")]
+#[track_caller]
+pub(super) fn assert_shows(frame: &str, shown: &[&str], absent: &[&str]) {
+    for text in shown {
+        assert!(frame.contains(text), "`{text}` is not in {frame}");
+    }
+    for text in absent {
+        assert!(!frame.contains(text), "`{text}` is in {frame}");
+    }
+}
+
 #[test]
 fn frames_change_no_trace_hash() {
     let mut count = 0;

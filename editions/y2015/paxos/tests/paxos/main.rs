@@ -12,6 +12,8 @@
 
 mod agreement;
 mod forgetting;
+#[cfg(feature = "fixtures")]
+mod frames;
 mod harness;
 mod late;
 mod mine;
