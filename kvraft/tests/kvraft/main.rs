@@ -15,6 +15,8 @@
 mod broken;
 #[cfg(feature = "fixtures")]
 mod detection;
+#[cfg(feature = "fixtures")]
+mod frames;
 mod harness;
 mod mine;
 mod play;

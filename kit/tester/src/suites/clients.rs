@@ -16,6 +16,8 @@ mod linearizability;
 mod log_size;
 pub(crate) mod outages;
 mod partitioner;
+#[doc(hidden)]
+pub mod play;
 mod random_clients;
 mod random_faults;
 pub(crate) mod snapshot_restore;
