@@ -90,8 +90,8 @@ class Browser:
         line = next(line for line in self.driver.stdout if "started successfully on port" in line)
         self.address = f"http://127.0.0.1:{line.split()[-1].rstrip('.')}/session"
         options = {"binary": chromium, "args": ["--headless=new", "--no-sandbox", "--disable-gpu", "--window-size=1440,900"]}
-        # The pages are files, so the browser needs no network.
-        options["args"] += ["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND"]
+        # The pages are local, so the browser needs no network.
+        options["args"] += ["--disable-background-networking", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"]
         capabilities = {"alwaysMatch": {"goog:chromeOptions": options, "goog:loggingPrefs": {"browser": "SEVERE"}}}
         session = self.send("POST", "", {"capabilities": capabilities})["sessionId"]
         self.address += f"/{session}"
@@ -517,4 +517,5 @@ def main():
     print("the timeline page works")
 
 
-main()
+if __name__ == "__main__":
+    main()

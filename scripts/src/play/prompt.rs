@@ -59,7 +59,7 @@ pub(super) fn run(player: &Player, source: &mut Scenario, run: Run) -> Result<bo
     let mut session = Session {
         player,
         last_saved: source.clone(),
-        may_be_old_format: !source.lines.is_empty() && scenario::may_be_old(&source.text()),
+        may_be_old_format: source.may_be_old_format(),
         source,
         run,
         saved_files: Vec::new(),
@@ -178,9 +178,7 @@ impl Session<'_> {
         }
         longer.lines.push(line.to_owned());
         let run = self.run(&longer)?;
-        if let Some(invalid) = run.parse_error {
-            bail!("{}:{}: {}", longer.name, invalid.line, invalid.message);
-        }
+        run.check_syntax(&longer)?;
         text += run.line_output(longer.lines.len());
         text += &run.failure_report();
         self.has_failed |= run.outcome.failure.is_some();
@@ -232,16 +230,7 @@ impl Session<'_> {
             !path.exists() || self.saved_files.contains(&(path.clone(), present)),
             "{shown} exists: choose another name"
         );
-        let mut seeded = self.source.clone();
-        seeded.lines.retain(|line| {
-            !scenario::words(line).first().is_some_and(|it| it.eq_ignore_ascii_case("seed"))
-        });
-        let mut first = format!("seed {}", self.run.outcome.seed);
-        // The comment distinguishes a new file from a legacy one, which must stay playable.
-        if !self.may_be_old_format {
-            first += &format!(" {}", scenario::NEW_SAVE);
-        }
-        seeded.lines.insert(0, first);
+        let seeded = self.source.clone().with_seed(self.run.outcome.seed, self.may_be_old_format);
         files::write(Some(&path), || seeded.text())?;
         self.last_saved = self.source.clone();
         self.saved_files.push((path, seeded.text()));

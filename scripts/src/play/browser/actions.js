@@ -1,0 +1,64 @@
+// @ts-check
+// Decides which actions apply to a party or a message. Each action is one line of a scenario.
+
+/** @import { Message, Party } from "./frames.js" */
+import { sharesLink } from "./messages.js";
+import { animateNextStep, enqueue } from "./playback.js";
+import { append } from "./session.js";
+import { commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
+
+/** Runs a command after the current step. `$` stands for a new word. @param {string} command */
+export function perform(command) {
+  enqueue(async () => {
+    await append(command.replace(/ \$(?= |$)/, ` ${newWord()}`));
+    await animateNextStep();
+  });
+}
+
+function newWord() {
+  const used = new Set(state.lines.slice(0, lineOf()).flatMap((line) => commandOf(line).split(/\s+/)));
+  return [..."abcdefghijklmnopqrstuvwxyz"].find((letter) => !used.has(letter)) ?? `v${lineOf()}`;
+}
+
+/** Returns whether a command can follow the picture on the screen. */
+function canAct() {
+  return state.steps.length > 0 && currentPicture() === endOf() && !endOf().stop && !state.isPlayingAhead;
+}
+
+/** @param {string} label @param {string} command */
+function action(label, command) {
+  return { label, run: () => perform(command) };
+}
+
+/** @param {Party} party */
+export function partyActions(party) {
+  if (!canAct()) return [];
+  const actions = party.actions.map(([label, command]) => action(label, command));
+  if (wouldCut([party.name])) actions.push(action("Cut off from the others", `partition ${party.name}`));
+  if (endOf().partition.length > 0) actions.push(action("Heal the partition", "heal"));
+  return actions;
+}
+
+/** Returns whether one of these parties can still reach one of the rest. @param {string[]} names */
+export function wouldCut(names) {
+  const { partition, parties } = endOf();
+  const groups = partition.length > 0 ? partition : [parties.map((party) => party.name)];
+  return groups.some((group) => {
+    const inside = group.filter((name) => names.includes(name));
+    return inside.length > 0 && inside.length < group.length;
+  });
+}
+
+/** @param {Message} message */
+export function messageActions(message) {
+  if (!canAct()) return [];
+  // A link is easier to read than a number, and more likely to fit after a change of the code.
+  const isAlone = endOf().waiting.filter((other) => sharesLink(message, other)).length === 1;
+  const which = isAlone && !message.is_held ? `${message.from} to ${message.to}` : message.number;
+  const labels = [];
+  if (!message.is_blocked) labels.push(message.is_held ? "Release" : "Deliver");
+  labels.push("Drop");
+  if (!message.is_reply) labels.push("Copy");
+  if (!message.is_held) labels.push("Hold");
+  return labels.map((label) => action(label, `${label.toLowerCase()} ${which}`));
+}

@@ -1,0 +1,121 @@
+// @ts-check
+// Starts the page of `--web`, and handles its buttons and dialogs.
+
+import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
+import { byId, control, html } from "./dom.js";
+import { animateNextStep, enqueue } from "./playback.js";
+import { append, ask, load, playSlowMotion, rebuild, resume, session, store } from "./session.js";
+import { START, commandOf, currentPicture, endOf, hasNextStep, hooks, linesFromFile, state } from "./state.js";
+import { say, showStep } from "./view.js";
+
+const saveDialog = /** @type {HTMLDialogElement} */ (byId("save-dialog"));
+const partitionDialog = /** @type {HTMLDialogElement} */ (byId("partition-dialog"));
+
+function hint() {
+  if (state.isPlayingAhead) {
+    return "Slow motion: all clocks run. Click a server or a message to pause and act on it.";
+  }
+  if (hasNextStep()) {
+    return "Next goes forward in the script. An action here replaces its later lines.";
+  }
+  if (currentPicture().waiting.length > 0) {
+    return "Messages wait for you. Deliver or drop them, click a server, or press Play to let time run.";
+  }
+  return "These servers run your code, and their clocks stand still. Click one, or press Play to let time run.";
+}
+
+function updateControls() {
+  const { partition, stop, parties } = currentPicture();
+  // A click during an animation applies to the end of its step.
+  const waiting = state.isPlayingAhead || endOf().stop ? [] : endOf().waiting;
+  const movable = waiting.filter((message) => !message.is_held);
+  const hasStopped = Boolean(stop) || parties.length === 0;
+  control("deliver-all").disabled = movable.every((message) => message.is_blocked);
+  control("drop-all").disabled = movable.length === 0;
+  for (const id of ["play", "run", "heal"]) control(id).disabled = hasStopped;
+  control("partition").disabled = hasStopped || parties.length === Math.max(1, partition.length);
+  control("save").disabled = state.steps.length === 0;
+  byId("heal").hidden = partition.length === 0;
+  byId("to-file").hidden = START.lines.length === 0 || state.lines.join("\n") === START.lines.join("\n");
+  byId("restore").hidden = ["", START.lines.join("\n")].includes(session.replaced.join("\n"));
+  byId("seed").textContent = session.details.seed && `seed ${session.details.seed}`;
+  byId("report").textContent = session.compileErrors || (stop ? session.details.report : "");
+  byId("report").className = session.compileErrors || !stop?.is_refusal ? "failure" : "note";
+  store();
+}
+
+/** Loads the file again, at the last step that the script shares with it. */
+async function returnToFile() {
+  const shared = linesFromFile();
+  await load(START.lines);
+  showStep(state.steps.filter((step) => step.line <= shared).length - 1);
+}
+
+function openPartitionDialog() {
+  byId("members").replaceChildren(...endOf().parties.map(({ name }) =>
+    html("label", {}, html("input", { type: "checkbox", value: name }), name)));
+  control("cut").disabled = true;
+  partitionDialog.showModal();
+}
+
+function checkedMembers() {
+  return [...byId("members").querySelectorAll("input")].filter((it) => it.checked).map((it) => it.value);
+}
+
+function resetSaveDialog() {
+  byId("save-error").textContent = "";
+  byId("replace").hidden = true;
+}
+
+/** @param {boolean} replace Whether the user has agreed to replace a file. */
+async function save(replace) {
+  const name = control("name").value.trim();
+  try {
+    const answer = await ask({ save: { lines: state.lines, seed: session.details.seed, name, replace } });
+    byId("replace").hidden = !answer.exists;
+    if (answer.exists) throw new Error(`${answer.exists} exists. Replace it, or choose another name.`);
+    saveDialog.close();
+    say(answer.note);
+  } catch (error) {
+    byId("save-error").textContent = /** @type {Error} */ (error).message;
+  }
+}
+
+/** A line with an error stays in the input, so that the user can correct it. @param {string} line */
+async function runTyped(line) {
+  if (!commandOf(line)) return;
+  await append(line);
+  if (control("command").value === line) control("command").value = "";
+  await animateNextStep();
+}
+
+Object.assign(hooks, { partyActions, messageActions, hint, afterDraw: updateControls, playAtEnd: playSlowMotion });
+addEventListener("submit", (event) => event.preventDefault());
+byId("deliver-all").onclick = () => perform("deliver all");
+byId("drop-all").onclick = () => perform("drop all");
+byId("run").onclick = () => perform("flow 100ms");
+byId("heal").onclick = () => perform("heal");
+byId("rebuild").onclick = () => enqueue(rebuild);
+byId("to-file").onclick = () => enqueue(returnToFile);
+byId("restore").onclick = () => enqueue(() => load(session.replaced, Infinity));
+byId("prompt").onsubmit = () => enqueue(() => runTyped(control("command").value));
+byId("new").onsubmit = () => enqueue(() => load([`servers ${control("size").value}`]));
+
+byId("partition").onclick = () => enqueue(openPartitionDialog);
+byId("cancel-partition").onclick = () => partitionDialog.close();
+partitionDialog.onchange = () => {
+  control("cut").disabled = !wouldCut(checkedMembers());
+};
+partitionDialog.onsubmit = () => {
+  partitionDialog.close();
+  perform(`partition ${checkedMembers().join(" ")}`);
+};
+
+byId("save").onclick = () => enqueue(() => saveDialog.showModal());
+byId("cancel-save").onclick = () => saveDialog.close();
+byId("replace").onclick = () => enqueue(() => save(true));
+saveDialog.onsubmit = () => enqueue(() => save(false));
+saveDialog.oninput = resetSaveDialog;
+saveDialog.onclose = resetSaveDialog;
+
+enqueue(resume);

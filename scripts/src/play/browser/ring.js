@@ -1,0 +1,115 @@
+// @ts-check
+// Draws the servers in a ring, the clients in a row below it, and the partition.
+
+/** @import { Party, Picture } from "./frames.js" */
+import { byId, classes, svg } from "./dom.js";
+import { state } from "./state.js";
+
+export const PARTY_RADIUS = 34;
+const RING_RADIUS = 220;
+const CLIENT_SPACING = 210;
+const LINE_HEIGHT = 20;
+const MAX_CAPTION_CHARS = 21;
+const EPOCH_COLOURS = ["#b5dcfa", "#ffd79a", "#b4e7c2", "#e5c8f5", "#f5eea0", "#9fe6e1", "#fcc5d8"];
+const GROUP_COLOURS = ["#d97706", "#2563eb", "#059669", "#9333ea"];
+
+/** The centre of each party. @type {Record<string, [x: number, y: number]>} */
+export const positions = {};
+
+/** @param {number | null} epoch */
+export function epochColour(epoch) {
+  return epoch ? EPOCH_COLOURS[(epoch - 1) % EPOCH_COLOURS.length] : "#eef1f5";
+}
+
+/** @param {Picture} picture */
+export function drawRing(picture) {
+  const servers = picture.parties.filter((party) => !party.is_client);
+  placeParties(servers, picture.parties.filter((party) => party.is_client));
+  const links = [];
+  for (const [i, server] of servers.entries()) {
+    for (const peer of servers.slice(0, i)) {
+      const d = `M${positions[server.name]} ${positions[peer.name]}`;
+      const cut = groupOf(server, picture) !== groupOf(peer, picture);
+      links.push(svg("path", { d, class: classes({ link: true, cut }) }));
+    }
+  }
+  byId("links").replaceChildren(...picture.partition.map(groupShape), ...links);
+  byId("parties").replaceChildren(...picture.parties.map((party) => partyShape(party, picture)));
+  byId("groups").hidden = picture.partition.length === 0;
+  byId("groups").textContent = `Partition: ${picture.partition.map((it) => it.join(" ")).join(" | ")}`;
+}
+
+/** @param {Party[]} servers @param {Party[]} clients */
+function placeParties(servers, clients) {
+  // A flatter ring leaves room for the clients.
+  const height = clients.length > 0 ? 0.85 * RING_RADIUS : RING_RADIUS;
+  let bottom = 0;
+  for (const [i, { name }] of servers.entries()) {
+    const angle = (2 * Math.PI * i) / servers.length;
+    positions[name] = [RING_RADIUS * Math.sin(angle), -height * Math.cos(angle)];
+    bottom = Math.max(bottom, positions[name][1]);
+  }
+  const margin = PARTY_RADIUS + 4 * LINE_HEIGHT;
+  if (clients.length > 0) bottom += margin + PARTY_RADIUS;
+  for (const [i, { name }] of clients.entries()) {
+    positions[name] = [(i - (clients.length - 1) / 2) * CLIENT_SPACING, bottom];
+  }
+  const top = -height - margin;
+  byId("ring").setAttribute("viewBox", `-315 ${top} 630 ${bottom + margin - top}`);
+}
+
+/** Returns -1 if there is no partition. @param {Party} party @param {Picture} picture */
+function groupOf(party, picture) {
+  return picture.partition.findIndex((group) => group.includes(party.name));
+}
+
+/** Returns a tinted area behind one side of a partition. @param {string[]} names */
+function groupShape(names, index = 0) {
+  const corners = names.map((name) => positions[name]);
+  corners.sort((a, b) => Math.atan2(...a) - Math.atan2(...b));
+  const color = GROUP_COLOURS[index % GROUP_COLOURS.length];
+  return svg("path", { class: "group", d: `M${corners.join(" ")}z`, color });
+}
+
+/** @param {Party} party @param {Picture} picture */
+function partyShape(party, picture) {
+  const { name, leads, is_down: down } = party;
+  const blamed = !picture.stop?.is_refusal && Boolean(picture.stop?.parties.includes(name));
+  const group = groupOf(party, picture);
+  const r = PARTY_RADIUS;
+  const outline = { x: -r, y: -r, width: 2 * r, height: 2 * r, rx: party.is_client ? 8 : r };
+  const attributes = {
+    id: name,
+    class: classes({ party: true, leads, down, blamed, selected: name === state.selected }),
+    transform: `translate(${positions[name]})`,
+    role: "button",
+    tabindex: 0,
+  };
+  return svg("g", attributes,
+    svg("rect", { ...outline, class: "halo" }),
+    svg("rect", { ...outline, class: "body", fill: epochColour(party.epoch) }),
+    leads && svg("path", { class: "crown", d: "M-10,-13 -12,-25 -5,-19 0,-27 5,-19 12,-25 10,-13z" }),
+    svg("text", { class: "name", y: leads ? 4 : 0 }, name),
+    ...captionLines(party),
+    group >= 0 && badge("ABCDEFGHIJKL"[group], "side", -r),
+    blamed && badge("!", "alarm", r),
+  );
+}
+
+/** Returns the lines of a caption, on the outer side of the ring. @param {Party} party */
+function captionLines(party) {
+  const lines = party.is_down ? ["down"] : party.caption.concat(party.notice ?? []);
+  const isAbove = positions[party.name][1] < -1;
+  const top = isAbove ? -PARTY_RADIUS - lines.length * LINE_HEIGHT + 3 : PARTY_RADIUS + 17;
+  return lines.map((line, i) => {
+    const kind = classes({ words: true, notice: line === party.notice });
+    const text = line.length > MAX_CAPTION_CHARS ? `${line.slice(0, MAX_CAPTION_CHARS - 1)}…` : line;
+    return svg("text", { class: kind, y: top + i * LINE_HEIGHT }, text);
+  });
+}
+
+/** @param {string} text @param {string} kind @param {number} x */
+function badge(text, kind, x) {
+  const attributes = { class: `badge ${kind}`, transform: `translate(${x},-20)` };
+  return svg("g", attributes, svg("circle", { r: 13 }), svg("text", {}, text));
+}

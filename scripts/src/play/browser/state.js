@@ -1,0 +1,67 @@
+// @ts-check
+// Holds the script, its steps, and the position of the picture on the screen.
+
+/** @import { Action } from "./dom.js" */
+/** @import { Message, Party, Run, Step } from "./frames.js" */
+import { byId } from "./dom.js";
+import { BLANK } from "./frames.js";
+
+/**
+ * What `page.rs` has put into the page. `lines` are those of the file. Only a recording has a run.
+ * @type {{title: string, lines: string[], latency_ms: number, run: Run}}
+ */
+export const START = JSON.parse(byId("start").textContent ?? "");
+
+export const state = {
+  lines: START.lines,
+  /** @type {Step[]} */
+  steps: [],
+  stepIndex: 0,
+  pictureIndex: 0,
+  /** How long the clocks have run in this step. It also advances between two pictures. */
+  ms: 0,
+  /** Whether the last step is slow motion that the server has played ahead. */
+  isPlayingAhead: false,
+  /** The name of the party whose fields are shown in full. */
+  selected: "",
+};
+
+/** What the live page adds to a recording. */
+export const hooks = {
+  /** @type {(party: Party) => Action[]} */
+  partyActions: () => [],
+  /** @type {(message: Message) => Action[]} */
+  messageActions: () => [],
+  hint: () => "",
+  afterDraw: () => {},
+  playAtEnd: async () => {},
+};
+
+export function currentPicture() {
+  return state.steps[state.stepIndex]?.pictures[state.pictureIndex] ?? BLANK;
+}
+
+/** Returns the last picture of a step. */
+export function endOf(stepIndex = state.stepIndex) {
+  return state.steps[stepIndex]?.pictures.at(-1) ?? BLANK;
+}
+
+/** Returns the number of a step's line, from 1. */
+export function lineOf(stepIndex = state.stepIndex) {
+  return state.steps[stepIndex]?.line ?? 0;
+}
+
+export function hasNextStep() {
+  return state.stepIndex + 1 < state.steps.length;
+}
+
+/** Returns a line without its comment. */
+export function commandOf(line = state.lines[lineOf() - 1] ?? "") {
+  return line.split("#")[0].trim();
+}
+
+/** Returns how many lines at the start of the script are those of the file. */
+export function linesFromFile() {
+  const first = START.lines.findIndex((line, i) => line !== state.lines[i]);
+  return first < 0 ? START.lines.length : first;
+}

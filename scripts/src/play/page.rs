@@ -1,0 +1,58 @@
+//! Assembles the HTML of `--web` and `--record` from the files in `browser/`.
+//!
+//! A recording must be a single file. So the JavaScript modules are joined into one, without their
+//! `import` lines. Each import must therefore fit one line, and top-level names must be unique.
+
+use record::frame::LATENCY_MS;
+use serde_json::json;
+
+use super::Scenario;
+use super::run::Run;
+
+/// The modules of both pages. Each comes after those that it imports.
+const SHARED_MODULES: [&str; 9] = [
+    include_str!("browser/dom.js"),
+    include_str!("browser/frames.js"),
+    include_str!("browser/state.js"),
+    include_str!("browser/ring.js"),
+    include_str!("browser/messages.js"),
+    include_str!("browser/tables.js"),
+    include_str!("browser/view.js"),
+    include_str!("browser/playback.js"),
+    include_str!("browser/controls.js"),
+];
+
+const LIVE_MODULES: [&str; 3] = [
+    include_str!("browser/session.js"),
+    include_str!("browser/actions.js"),
+    include_str!("browser/live.js"),
+];
+
+/// Returns the page that asks the server to play its script, which begins as `source`.
+pub(super) fn live(title: &str, source: &Scenario) -> String {
+    assemble(title, source, "null", &LIVE_MODULES)
+}
+
+/// Returns a page that contains its run, and needs no server.
+pub(super) fn recording(title: &str, source: &Scenario, run: &Run) -> String {
+    assemble(title, source, &run.json(1, false), &[include_str!("browser/recording.js")])
+}
+
+fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> String {
+    let start = format!(
+        r#"{{"title":{},"lines":{},"latency_ms":{LATENCY_MS},"run":{run}}}"#,
+        json!(title),
+        json!(source.lines)
+    );
+    let modules = SHARED_MODULES.concat() + &own_modules.concat();
+    let code = Vec::from_iter(modules.lines().filter(|line| !line.starts_with("import ")));
+    format!(
+        "{}<style>\n{}</style>\n<script id=\"start\" type=\"application/json\">{}</script>\n\
+         <script type=\"module\">\n{}\n</script>\n",
+        include_str!("browser/page.html"),
+        include_str!("browser/page.css"),
+        // Otherwise a value with `</script>` would end the element.
+        start.replace('<', "\\u003c"),
+        code.join("\n")
+    )
+}

@@ -1,0 +1,164 @@
+//! Answers the requests of the page of `lab play --web`.
+//!
+//! The page owns the script, and sends all of it with each request. So the server keeps no
+//! history, and going back needs no request.
+
+use std::io::IsTerminal;
+use std::path::Path;
+
+use anyhow::{Context, Result, bail, ensure};
+use printing::escaped_name;
+use record::scenario;
+use record::search::ALLOW_REFUSALS;
+use serde::Deserialize;
+use serde_json::json;
+
+use super::child::POLL_INTERVAL;
+use super::http::Server;
+use super::player::{self, Player};
+use super::{MAX_FILE_BYTES, Scenario, begins_with, page, print};
+use crate::runner::stop::StopFlag;
+use crate::shared_options::Play;
+use crate::{files, platform};
+
+const MAX_NAME_BYTES: usize = 100;
+
+#[derive(Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Request {
+    /// Plays all lines, and returns the frames from the line with the number `from` on.
+    Play { lines: Vec<String>, from: usize },
+    /// Saves the lines as a test. The seed is a string, because JavaScript would round a number.
+    Save { lines: Vec<String>, seed: String, name: String, replace: bool },
+    /// Compiles the lab again.
+    Rebuild,
+}
+
+struct Session<'a> {
+    options: &'a Play,
+    /// The latest build that has succeeded, or the compiler's errors if none has.
+    player: Result<Player, String>,
+    /// Whether the script continues a file that [may be old](scenario::may_be_old).
+    may_be_old_format: bool,
+    stop: StopFlag,
+}
+
+/// Serves the page until Ctrl-C.
+pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
+    let port = options.port.unwrap_or(0);
+    let server = Server::bind(port)
+        .with_context(|| format!("cannot listen on port {port}; choose another with --port"))?;
+    let stop = StopFlag::on_signals()?;
+    let player = build(options, &stop)?;
+    if let Ok(player) = &player {
+        player.play_live(source, usize::MAX, &stop)?.check_syntax(source)?;
+    }
+    let mut session =
+        Session { options, player, may_be_old_format: source.may_be_old_format(), stop };
+    let url = server.url()?;
+    let posts = server.start(page::live(&options.lab, source));
+    print(&format!("Open {url}\nCtrl-C stops the server.\n"))?;
+    if std::io::stdout().is_terminal() {
+        platform::open_in_browser(&url);
+    }
+    while !session.stop.interrupted() {
+        if let Ok((body, reply)) = posts.recv_timeout(POLL_INTERVAL) {
+            _ = reply.send(match session.answer(&body) {
+                Ok(json) => json,
+                Err(error) => json!({ "error": format!("{error:#}") }).to_string(),
+            });
+        }
+    }
+    Ok(())
+}
+
+/// Builds the lab. The inner error has the compiler's messages, which the page shows.
+fn build(options: &Play, stop: &StopFlag) -> Result<Result<Player, String>> {
+    let errors = player::compile_errors(&options.lab, stop)?;
+    if !errors.is_empty() {
+        printing::to_stderr(&errors);
+        return Ok(Err(errors));
+    }
+    let mut player = Player::build(&options.lab, options.seed)?;
+    player.is_at_prompt = true;
+    Ok(Ok(player))
+}
+
+impl Session<'_> {
+    fn answer(&mut self, body: &[u8]) -> Result<String> {
+        let request = serde_json::from_slice(body).context("the request is invalid")?;
+        match (request, &self.player) {
+            (Request::Rebuild, _) => self.rebuild(),
+            (_, Err(errors)) => Ok(json!({ "compile_errors": errors }).to_string()),
+            (Request::Play { lines, from }, Ok(player)) => self.play(player, script(lines)?, from),
+            (Request::Save { lines, seed, name, replace }, Ok(player)) => {
+                let seed = seed.parse().context("the seed is invalid")?;
+                let source = script(lines)?.with_seed(seed, self.may_be_old_format);
+                save(player, &with_refusals_allowed(source)?, &name, replace)
+            }
+        }
+    }
+
+    fn rebuild(&mut self) -> Result<String> {
+        let built = build(self.options, &self.stop)?;
+        let answer = json!({ "compile_errors": built.as_ref().err() }).to_string();
+        if built.is_ok() || self.player.is_err() {
+            self.player = built;
+        }
+        Ok(answer)
+    }
+
+    fn play(&self, player: &Player, mut source: Scenario, from: usize) -> Result<String> {
+        if !self.may_be_old_format {
+            source.lines.push(scenario::NEW_SAVE.to_owned());
+        }
+        let run = player.play_live(&source, from, &self.stop)?;
+        if let Some(invalid) = &run.parse_error {
+            bail!("Line {}: {}", invalid.line, invalid.message);
+        }
+        let details = json!({
+            "seed": run.outcome.seed.to_string(),
+            "report": run.outcome.report,
+            "commands": run.command_help,
+            "build": format!("{:?}", player.build_time()),
+        });
+        Ok(format!(r#"{{"run":{},"details":{details}}}"#, run.json(from, true)))
+    }
+}
+
+fn script(lines: Vec<String>) -> Result<Scenario> {
+    let source = Scenario { name: "script".to_owned(), lines };
+    let bytes = source.text().len() as u64;
+    ensure!(bytes <= MAX_FILE_BYTES, "a scenario has at most {MAX_FILE_BYTES} bytes");
+    Ok(source)
+}
+
+/// Adds `allow refusals`. Clicks depend on timing, so correct code may be unable to follow them
+/// after a change of its election timeout.
+fn with_refusals_allowed(mut source: Scenario) -> Result<Scenario> {
+    source.lines.retain(|line| !begins_with(line, ALLOW_REFUSALS));
+    let servers = source.lines.iter().position(|line| begins_with(line, "servers"));
+    source.lines.insert(servers.context(scenario::EMPTY)? + 1, ALLOW_REFUSALS.to_owned());
+    Ok(source)
+}
+
+/// Writes a file in the student's scenario folder. Unlike at the prompt, the name cannot be a path.
+fn save(player: &Player, source: &Scenario, name: &str, replace: bool) -> Result<String> {
+    let name = name.strip_suffix(&format!(".{}", scenario::EXTENSION)).unwrap_or(name);
+    let is_plain = name.chars().all(|c| c.is_alphanumeric() || matches!(c, '-' | '_'));
+    ensure!(
+        is_plain && (1..=MAX_NAME_BYTES).contains(&name.len()),
+        "A name has only letters, digits, - and _, and at most {MAX_NAME_BYTES} bytes."
+    );
+    let (path, note) = player.save_path(Path::new(name))?;
+    let shown = escaped_name(&path);
+    if let Ok(present) = path.symlink_metadata() {
+        // A link could lead out of the folder.
+        ensure!(present.is_file(), "{shown} is not a regular file: choose another name");
+        if !replace {
+            return Ok(json!({ "exists": shown }).to_string());
+        }
+    }
+    files::write(Some(&path), || source.text())?;
+    Ok(json!({ "note": format!("Saved {shown}. {}.", note.trim_end()) }).to_string())
+}

@@ -1,0 +1,202 @@
+#!/usr/bin/env python3
+"""Tests the pages of `lab play --web` and `--record` with clicks and keys in Chromium.
+
+usage: browser.py WORKSPACE [FLOW ...]
+
+WORKSPACE is a new student workspace in which raft, rsm and kvraft1 are solved. The flows edit it.
+Paxos is played in this repository. Each flow leaves a screenshot, WORKSPACE/FLOW.png.
+"""
+
+import contextlib
+import pathlib
+import runpy
+import shutil
+import signal
+import subprocess
+import sys
+import time
+
+KIT = pathlib.Path(__file__).resolve().parents[2]
+WEBDRIVER = runpy.run_path(str(KIT / "kit/timeline/tests/browser.py"))
+MARKUP = "</script><h6>x"
+
+
+class Page(WEBDRIVER["Browser"]):
+    def __init__(self):
+        super().__init__(shutil.which("chromedriver"), shutil.which("chromium"))
+        self.resize(1280, 720)
+
+    def resize(self, width, height):
+        size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
+        self.send("POST", "/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride", "params": size})
+
+    def wait(self, condition="document.body.dataset.busy === 'false'"):
+        deadline = time.monotonic() + 600
+        while not self.run(f"return {condition}"):
+            assert time.monotonic() < deadline, f"never true: {condition}"
+            time.sleep(0.1)
+
+    def visit(self, url):
+        self.send("POST", "/url", {"url": url})
+        self.wait()
+        self.choose("fastest")
+
+    def click_on(self, selector, using="css selector"):
+        [element] = self.send("POST", "/element", {"using": using, "value": selector}).values()
+        self.send("POST", f"/element/{element}/click", {})
+
+    def choose(self, *labels):
+        """Clicks the buttons, options or parties with these labels."""
+        for label in labels:
+            kinds = "self::button or self::option or self::label[ancestor::dialog/@open] or @class='name'"
+            self.click_on(f"(//*[{kinds}][normalize-space()='{label}'])[last()]", "xpath")
+            self.wait()
+
+    def keys(self, *keys):
+        for key in keys:
+            self.press(key)
+            self.wait()
+
+    def type(self, command):
+        self.click_on("#command")
+        self.press(*command, "Enter")
+        self.wait()
+
+    def texts(self, selector):
+        return self.run(f"return [...document.querySelectorAll('{selector}')].map(it => it.textContent)")
+
+    def expect(self, selector, part):
+        assert part in " ".join(self.texts(selector)), (selector, part, self.texts(selector))
+
+    def play_until(self, selector, part):
+        self.click_on("#play")
+        self.wait(f"[...document.querySelectorAll('{selector}')].some(it => it.textContent.includes('{part}'))")
+        self.choose("Pause")
+
+
+@contextlib.contextmanager
+def serve(page, root, *arguments):
+    command = [root / "scripts/lab", "play", *arguments, "--web"]
+    with subprocess.Popen(command, cwd=root, stdout=subprocess.PIPE, text=True) as server:
+        try:
+            url = server.stdout.readline().split()[-1]
+            page.visit(url)
+            yield url
+        finally:
+            server.send_signal(signal.SIGINT)
+
+
+def lost_entry(page, root):
+    log_of_s0 = "#logs tr:nth-child(2) td"
+    with serve(page, root, "raft") as url:
+        page.choose("S0", "Time out", "Deliver all", "Deliver all")
+        page.expect(".leads", "S0")
+        page.choose("S0", "Cut off from the others", "S0", "Start a command", "Drop all")
+        page.choose("S1", "Time out", "Deliver all", "Deliver all", "S1", "Start a command", "Heal")
+        assert page.texts(log_of_s0) == ["1 a"]
+        healed = len(page.texts("#script li"))
+        page.play_until(log_of_s0, "2 b")
+        script = page.texts("#script li")
+        page.visit(url)
+        assert page.texts("#script li") == script and page.texts(log_of_s0) == ["2 b"]
+
+        page.run("performance.clearResourceTimings()")
+        page.choose(*["‹ Back"] * (len(script) - healed))
+        assert page.texts(log_of_s0) == ["1 a"]
+        assert page.run("return performance.getEntriesByType('resource').length") == 0
+
+        page.choose("Save as a test…")
+        page.keys(*"lost", "Enter")
+        page.expect("#caption", "Saved")
+    saved = root / "raft/scenarios/mine/lost.scenario"
+    assert saved.read_text().splitlines()[1:] == [script[0], "allow refusals", *script[1:]]
+    test = ["cargo", "test", "-p", "raft", "--test", "raft", "my_scenarios"]
+    subprocess.run(test, cwd=root, check=True)
+    # Only a test that has followed all lines fails at this one.
+    saved.write_text(saved.read_text() + "expect S0 applied a\n")
+    assert subprocess.run(test, cwd=root, check=False, capture_output=True).returncode != 0
+    with serve(page, root, "raft", saved, "--seed", "1"):
+        page.expect(".current.failed", "expect S0 applied a")
+    saved.unlink()
+
+
+def keyboard(page, root):
+    tab = "\ue004"
+    with serve(page, root, "raft", "raft/scenarios/split-vote.scenario"):
+        page.expect("#caption", "A split vote")
+        script = page.texts("#script li")
+        page.keys("Right", "Left", "3", "Enter")
+        page.keys(tab, tab, tab, tab, "Enter", "Enter")
+        assert page.texts("#script li") == ["servers 4", "timeout S3", "deliver S3 to S0", "deliver S0 to S3"]
+        page.choose("Back to the file")
+        assert page.texts("#script li") == script
+
+
+def unfinished_code(page, root):
+    source = root / "raft/src/raft.rs"
+    code = source.read_text()
+    start = "command: Bytes) -> Option<(u64, u64)> {"
+    line = code[: code.index(start)].count("\n") + 1
+    with serve(page, root, "raft"), contextlib.ExitStack() as cleanup:
+        cleanup.callback(source.write_text, code)
+        page.type("elect S1 by S2")
+        page.choose("S1", "Start a command")
+        source.write_text(code.replace(start, f"{start} missing();"))
+        page.choose("Rebuild and replay")
+        page.expect("#report", "cannot find function `missing`")
+        source.write_text(code.replace(start, f'{start} println!("{MARKUP}"); if true {{ todo!() }}'))
+        page.choose("Rebuild and replay")
+        page.expect(".current.failed", "start S1 a")
+        page.expect(".blamed", "S1")
+        page.expect("#caption", f"raft.rs:{line}")
+        page.expect("#output", MARKUP)
+
+
+def paxos(page, _):
+    with serve(page, KIT, "paxos"):
+        page.choose("S0", "Propose a value")
+        page.play_until("#S1", "decided a")
+        page.choose("S2", "Crash", "S2")
+        assert "Restart" not in page.texts("#menu button")
+
+
+def kvraft1(page, root):
+    with serve(page, root, "kvraft1"):
+        page.type("elect S0 by S1 S2")
+        page.choose("C0", "Put with version 0")
+        page.type("send C0 to S0")
+        page.type("replicate S0 to S1 S2")
+        page.click_on("button[title^='Drop S0 → C0']")
+        page.wait()
+        page.play_until("#C0", "Maybe")
+
+
+def recording(page, root):
+    text = (root / "raft/scenarios/figure-8.scenario").read_text()
+    (root / "talk.scenario").write_text(f"{text}# {MARKUP}\nstart S4 {MARKUP}\n")
+    subprocess.run([root / "scripts/lab", "play", "raft", "talk.scenario", "--record", "."], cwd=root, check=True)
+    page.visit((root / "talk.html").as_uri() + "#4")
+    page.choose("Next ›")
+    page.expect("#caption", "(a) S0 replicates x to S1 only.")
+    page.choose("Play")
+    page.expect("#caption", MARKUP)
+    page.expect("#logs", MARKUP)
+    assert not page.texts("h6, #fields td, #messages button")
+
+
+def main():
+    root = pathlib.Path(sys.argv[1]).resolve()
+    flows = {it.__name__: it for it in [lost_entry, keyboard, unfinished_code, paxos, kvraft1, recording]}
+    with contextlib.closing(Page()) as page:
+        for name in sys.argv[2:] or flows:
+            try:
+                flows[name](page, root)
+            finally:
+                page.screenshot(root / f"{name}.png")
+            errors = page.errors()
+            assert not errors, errors
+            print(f"{name} works", flush=True)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,201 @@
+//! Tests `lab play --web` and `--record` on a fake lab. `../browser.py` tests the page itself.
+
+use std::fs;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::TcpStream;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+fn fake_lab() -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, text) in [
+        ("Cargo.toml", "[package]\nname = \"raft\"\nedition = \"2024\"\n[workspace]\n"),
+        ("tests/raft.rs", include_str!("web/player.rs")),
+        ("a.scenario", "servers 3 # a <b>caption\nshow\n"),
+    ] {
+        let path = folder.path().join(name);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    folder
+}
+
+fn play(root: &Path, arguments: &[&str]) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_lab"));
+    command.args(["play", "raft"]).args(arguments).current_dir(root);
+    command.env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", root.join("target"));
+    command.env("TMPDIR", root);
+    command
+}
+
+struct Server {
+    child: Child,
+    address: String,
+    path: String,
+}
+
+impl Server {
+    fn start(root: &Path) -> Self {
+        let mut command = play(root, &["--web"]);
+        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
+        let mut line = String::new();
+        BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
+        let (address, path) =
+            line.trim().strip_prefix("Open http://").unwrap().split_once('/').unwrap();
+        Server { child, address: address.to_owned(), path: format!("/{path}") }
+    }
+
+    fn send(&self, request: &str) -> TcpStream {
+        let mut stream = TcpStream::connect(&self.address).unwrap();
+        stream.write_all(request.replace("PATH", &self.path).as_bytes()).unwrap();
+        stream
+    }
+
+    fn post(&self, request: Value) -> TcpStream {
+        let length = request.to_string().len();
+        let head = "POST PATH HTTP/1.1\r\nHost: localhost";
+        self.send(&format!("{head}\r\nContent-Length: {length}\r\n\r\n{request}"))
+    }
+
+    fn ask(&self, request: Value) -> Value {
+        let response = read(self.post(request));
+        serde_json::from_str(response.split_once("\r\n\r\n").unwrap().1).unwrap()
+    }
+
+    fn save(&self, name: &str, line: &str, replace: bool) -> Value {
+        let lines = ["seed 3", "Servers 3", line];
+        self.ask(
+            json!({ "save": { "lines": lines, "seed": "7", "name": name, "replace": replace } }),
+        )
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        _ = self.child.kill();
+        _ = self.child.wait();
+    }
+}
+
+fn read(mut stream: TcpStream) -> String {
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    response
+}
+
+fn click(line: &str) -> Value {
+    json!({ "play": { "lines": ["servers 3", line], "from": 2 } })
+}
+
+#[test]
+fn the_server_answers_only_local_requests_within_its_limits() {
+    let lab = fake_lab();
+    let server = Server::start(lab.path());
+    assert!(server.address.starts_with("127.0.0.1:"), "{}", server.address);
+    for (start, headers, status) in [
+        ("GET PATH", "Host: localhost:9999", 200),
+        ("GET PATH?a", "host: [::1]:80", 200),
+        ("GET PATH", "Host: localhost.example", 403),
+        ("GET PATH", "Host: localhost\r\nHost: other.example", 403),
+        ("GET PATH", "Accept: */*", 403),
+        ("GET /", "Host: localhost", 404),
+        ("POST PATH0", "Host: localhost", 404),
+        ("PUT PATH", "Host: localhost", 405),
+        ("POST PATH", "Host: localhost", 411),
+        ("POST PATH", "Host: localhost\r\nContent-Length: 5000000", 413),
+        ("GET PATH", &format!("Cookie: {}", "a".repeat(70_000)), 431),
+        ("GET PATH", &"A: b\r\n".repeat(100), 431),
+        ("GET PATH", "no colon", 400),
+    ] {
+        let response = read(server.send(&format!("{start} HTTP/1.1\r\n{headers}\r\n\r\n")));
+        assert_eq!(response[9..12], status.to_string(), "{start} {headers:.80}");
+    }
+
+    let second = Server::start(lab.path());
+    assert_ne!(second.path, server.path);
+    let _idle = Vec::from_iter((0..32).map(|_| second.send("")));
+    assert!(read(second.send("")).ends_with("the server has 32 connections: try again\n"));
+}
+
+#[test]
+fn a_click_gets_the_compile_errors_and_after_a_rebuild_its_frames() {
+    let lab = fake_lab();
+    let source = lab.path().join("tests/raft.rs");
+    let code = fs::read_to_string(&source).unwrap();
+    fs::write(&source, format!("{code}const A: u8 = missing;")).unwrap();
+    let server = Server::start(lab.path());
+    for request in [click("show"), json!("rebuild")] {
+        let errors = server.ask(request)["compile_errors"].to_string();
+        assert!(errors.contains("cannot find value `missing`"), "{errors}");
+    }
+
+    fs::write(&source, code).unwrap();
+    assert_eq!(server.ask(json!("rebuild")), json!({ "compile_errors": null }));
+    let answer = server.ask(click("show"));
+    let frame = json!({ "field": "secret field", "value": "</script><!--" });
+    assert_eq!(answer["run"]["steps"], json!([{ "line": 2, "events": ["secret print 2", frame] }]));
+    assert_eq!(answer["details"]["seed"], u64::MAX.to_string());
+    assert_eq!(server.ask(click("typo"))["error"], "Line 2: not a command");
+}
+
+#[test]
+fn a_save_stays_in_its_folder_and_asks_before_it_replaces() {
+    let lab = fake_lab();
+    let server = Server::start(lab.path());
+    for name in ["", "../a", "a/b", "a\\b", ".a", "C:a", &"a".repeat(101)] {
+        let answer = server.save(name, "show", true);
+        assert!(answer["error"].to_string().contains("only letters"), "{name}: {answer}");
+    }
+    let file = lab.path().join("scenarios/mine/a.scenario");
+    server.save("a", "crash S0", false);
+    assert!(server.save("a.scenario", "crash S1", false)["exists"].is_string());
+    let seed = "seed 7 # the numbers of the messages may depend on it";
+    let expected = format!("{seed}\nServers 3\nallow refusals\ncrash S0\n");
+    assert_eq!(fs::read_to_string(&file).unwrap(), expected);
+    server.save("a", "crash S1", true);
+    assert_eq!(fs::read_to_string(&file).unwrap(), expected.replace("S0", "S1"));
+
+    #[cfg(unix)]
+    {
+        std::os::unix::fs::symlink("../../outside", file.with_file_name("b.scenario")).unwrap();
+        assert!(server.save("b", "show", true)["error"].is_string());
+        assert!(!lab.path().join("outside").exists());
+    }
+}
+
+#[test]
+#[cfg(unix)]
+fn ctrl_c_ends_a_player_that_hangs() {
+    let lab = fake_lab();
+    let mut server = Server::start(lab.path());
+    let _request = server.post(click("hang"));
+    let player = loop {
+        if let Ok(id) = fs::read_to_string(lab.path().join("pid")).unwrap_or_default().parse() {
+            break id;
+        }
+        std::thread::sleep(std::time::Duration::from_millis(10));
+    };
+    // SAFETY: the call accesses no memory.
+    unsafe { libc::kill(server.child.id().cast_signed(), libc::SIGINT) };
+    assert!(server.child.wait().unwrap().success());
+    // SAFETY: signal 0 only checks whether the process exists.
+    assert_eq!(unsafe { libc::kill(player, 0) }, -1);
+}
+
+#[test]
+fn a_recording_has_nothing_private_and_replaces_no_scenario() {
+    let lab = fake_lab();
+    for (page, status) in [("a.scenario", 2), ("b.scenario", 2), (".", 1), ("b.html", 1)] {
+        let output = play(lab.path(), &["a.scenario", "--record", page]).output().unwrap();
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
+    }
+    let page = fs::read_to_string(lab.path().join("a.html")).unwrap();
+    assert_eq!(page, fs::read_to_string(lab.path().join("b.html")).unwrap());
+    assert!(page.contains("a \\u003cb>caption") && page.contains("\\u003c/script>\\u003c!--"));
+    for absent in ["secret", "fetch(", "http:", "\nimport "] {
+        assert!(!page.contains(absent), "{absent}");
+    }
+}
