@@ -17,16 +17,16 @@ fn a_client_shows_its_operation_and_offers_the_next_only_after_the_result() {
 #[test]
 fn a_server_shows_its_role_and_can_send_only_to_a_running_peer() {
     let frame = frame_after("elect S0 by S1;crash S2");
-    assert_shows(&frame, &[r#""leads":true"#, "tick S0", "tick S1"], &["tick S2"]);
+    assert_shows(&frame, &[r#""leads":true"#, "tick S0 100ms", "until it sends"], &["tick S2"]);
     let frame = frame_after("elect S0 by S1;crash S2;crash S0");
-    assert_shows(&frame, &["restart S0"], &[r#""leads":true"#, "tick S"]);
+    assert_shows(&frame, &["restart S0"], &[r#""leads":true"#, "until it sends"]);
 }
 
 #[test]
 fn no_command_delivers_across_a_partition() {
     for (commands, refusal) in [
         ("partition C0\nsend C0 to S0", "a partition separates C0 from S0"),
-        ("partition C0\nserve C0 by S0 S1 S2", "does not return"),
+        ("partition C0\nserve C0 by S0 S1 S2", "a partition separates C0 from S0"),
         ("partition C0 S0\nsend C0 to S0\nreplicate S0 to S1\nserve C0 by S0", "does not return"),
     ] {
         let text = format!("servers 3\nelect S0 by S1\nput C0 k a\n{commands}");

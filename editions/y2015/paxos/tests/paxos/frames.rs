@@ -6,10 +6,10 @@ mod player;
 use player::{assert_shows, frame_after};
 
 #[test]
-fn an_acceptor_shows_its_promise_and_its_accepted_value() {
-    let frame = frame_after("start S0 x;phase S0 with S1");
+fn an_acceptor_shows_its_promise_and_its_accepted_value_even_after_a_crash() {
+    let frame = frame_after("start S0 x;phase S0 with S1;crash S1");
     let proposer = r#"["promised (1, 0)","accepted x as (1, 0)","wants x"]"#;
-    assert_shows(&frame, &[proposer, r#"["promised (1, 0)"]"#], &["decided x"]);
+    assert_shows(&frame, &[proposer, r#"["promised (1, 0)"]"#, "no promise"], &["decided x"]);
 }
 
 #[test]

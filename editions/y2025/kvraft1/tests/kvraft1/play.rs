@@ -130,12 +130,13 @@ impl Play {
 
     /// Checks the result of a client's latest operation: a value at any version, `ok` or an error.
     pub(crate) fn expect_got(&self, client: usize, result: &str) {
-        match self.outcome(client) {
-            Outcome::Versioned(value, _) if value == result => {}
-            // The parser turns `Maybe` into `maybe`.
-            Outcome::Returned(word) if word.eq_ignore_ascii_case(result) => {}
-            _ => self.expect_outcome(client, &result),
+        if matches!(self.outcome(client), Outcome::Versioned(value, _) if value == result) {
+            return;
         }
+        // The parser has turned `Maybe` into `maybe`.
+        let errors = ["Maybe", "WrongVersion", "NoKey"];
+        let error = errors.into_iter().find(|error| error.eq_ignore_ascii_case(result));
+        self.expect_outcome(client, &error.unwrap_or(result));
     }
 }
 

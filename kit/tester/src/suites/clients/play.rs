@@ -49,7 +49,7 @@ impl fmt::Display for Outcome {
 pub struct Parties<C> {
     clients: Vec<Client<C>>,
     make_clerk: fn(Vec<ClientEnd>) -> C,
-    /// The roles after the latest line. A painter cannot ask a server, as that would change the run.
+    /// The roles that `states` has seen. If a painter asked a server, it would change the run.
     roles: Arc<Shared<Vec<Role>>>,
 }
 
@@ -215,6 +215,7 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
         if !self.stage().exchange(&callers, SEARCH, &|it| among(callers, servers, it), &|| {
             self.outcome(client) != Outcome::Waiting
         }) {
+            self.stage().check_link(client, servers[0]);
             self.stage().refuse(&format!("the operation of {} does not return", name(client)));
         }
         // The followers catch up, so that all designs go on from the same state.
@@ -285,9 +286,12 @@ fn paint_server(party: &mut Party, server: usize, node: &dyn Node, roles: &[Role
         applied
     });
     party.caption.extend(applied.map(|index| format!("applied {index}")));
-    // Without a running peer, a server has nobody to send to.
-    if (0..roles.len()).any(|peer| peer != server && roles[peer] != Role::Down) {
+    // A plain `tick` is refused unless the server sends. A leader may wait for replies first.
+    let has_peer = (0..roles.len()).any(|peer| peer != server && roles[peer] != Role::Down);
+    if has_peer && !party.leads {
         party.offer("Run its clock until it sends", format!("tick S{server}"));
+    } else {
+        party.offer("Run its clock for 100 ms", format!("tick S{server} 100ms"));
     }
 }
 
