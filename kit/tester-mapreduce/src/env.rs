@@ -89,7 +89,10 @@ impl Env for SimulatedEnv {
     }
 
     fn write_file(&self, name: &str, data: &[u8]) {
-        // The application's own file operations stay out of the journal.
+        // The application's own file operations are not steps of the job.
+        if let Some(worker) = Program::current() {
+            worker.machine.journal.with(|it| it.app_files.insert(name.to_owned(), worker.who));
+        }
         labrt::outside(|| fs::write(self.folder.join(name), data)).expect("there is room");
     }
 

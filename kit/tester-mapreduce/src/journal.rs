@@ -249,6 +249,8 @@ pub struct Journal {
     pub(crate) missing: Vec<usize>,
     /// The inode that each process is about to write. After a crash, the entry stays.
     pub(crate) next_write: BTreeMap<Who, u64>,
+    /// The files that the test's application has written, each with the worker that ran it.
+    pub(crate) app_files: BTreeMap<String, Who>,
     /// The step at which the test has found a file that was rewritten in place, and its name.
     pub(crate) detected_rewrite: Option<(usize, String)>,
 }

@@ -46,7 +46,11 @@ pub(crate) fn build(
     let tasks = Tasks::new(journal);
     let error = tasks.diagnose(check);
     let view = ReportView::new(&tasks, error.as_ref());
-    let mut lines = view.format_stalls(machine.stalls.with(|stalls| stalls.is_some()));
+    let mut lines = Vec::new();
+    if check.is_none() {
+        lines.extend(tasks.describe_read_before_panic().into_iter().flatten());
+    }
+    lines.extend(view.format_stalls(machine.stalls.with(|stalls| stalls.is_some())));
     lines.extend(view.format_attempts());
     lines.extend(view.format_steps());
     if view.is_hang || check.is_none() && error.is_none() {

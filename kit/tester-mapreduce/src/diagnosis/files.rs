@@ -109,6 +109,31 @@ impl Tasks<'_> {
         matches!(next.and_then(|next| self.steps[next].file()), Some((Verb::Writes, _)))
     }
 
+    /// If a worker has panicked, names the last file that it read, and the file's writer.
+    pub(crate) fn describe_read_before_panic(&self) -> Option<[String; 2]> {
+        let panic = self.journal.panic()?;
+        let who @ Who::Worker(_) = self.steps[panic].who else { return None };
+        let index = self.journal.last(panic, |step| {
+            step.who == who && matches!(step.file(), Some((Verb::Reads(_), _)))
+        })?;
+        let read = &self.steps[index];
+        let (_, file) = read.file()?;
+        // The writer may have used a temporary name.
+        let write = self.journal.last(index, |step| {
+            matches!(step.file(), Some((Verb::Creates | Verb::Writes, it)) if it.inode == file.inode)
+        });
+        let writer = match (self.journal.app_files.get(&file.name), write) {
+            (Some(worker), _) => format!("the test's Map or Reduce function, in {worker}"),
+            (None, Some(write)) => self.describe_op(write),
+            _ if self.input_index(&file.name).is_some() => "the test, as an input".to_owned(),
+            _ => "none that the test has seen in this job".to_owned(),
+        };
+        Some([
+            format!("its last read: at {:.3}, {who}{} {}", read.at, read.in_line(), read.what),
+            format!("  that file's writer: {writer}"),
+        ])
+    }
+
     /// Lists the files that these steps have read, and those that they have not found.
     pub(super) fn describe_reads(&self, steps: &[usize]) -> String {
         if !self.are_files_known {
