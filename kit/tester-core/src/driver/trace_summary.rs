@@ -21,6 +21,7 @@ use crate::run::context::Context;
 use crate::run::custom_report::Account;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
+use crate::run::output::Warning;
 use crate::run::steps::{SourceFiles, to_step};
 use crate::run::{console, early_exit};
 
@@ -134,6 +135,12 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             return replay(test, failed, summarize);
         }
         if again.failure() == failed.failure() && failed.wants_replay {
+            // The replay may have traced the first run's violation back to a different server.
+            if let Some(symptom) = &failed.finding.breach
+                && failed.finding.breach != again.finding.breach
+            {
+                failed.warnings.retain(|warning| warning.subject != Warning::subject_of(symptom));
+            }
             failed.run.notes = again.run.notes;
             failed.finding = again.finding;
             failed.violation_lines = again.violation_lines;

@@ -4,6 +4,8 @@
 //! `go test`. Waiting that long would make every hang expensive, so their limit starts at two
 //! minutes too, and progress extends it.
 
+use std::collections::BTreeMap;
+
 use labrt::time::Duration;
 
 use crate::run::context::Context;
@@ -19,13 +21,14 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The time limit of one run. All times count from the start of the run.
 #[derive(Default)]
-pub(super) struct TimeLimit {
+pub(crate) struct TimeLimit {
     /// The limit that the test has set. Progress does not extend it.
     fixed_limit: Option<Duration>,
     extends_on_progress: bool,
     extended_limit: Duration,
-    /// The start times of the clients' pending calls, oldest first.
-    pending_call_starts: Vec<Duration>,
+    /// The descriptions of the clients' pending calls, by their start times.
+    pub(crate) pending_calls: BTreeMap<Duration, String>,
+    pub(crate) last_progress: Option<Duration>,
 }
 
 impl TimeLimit {
@@ -33,24 +36,15 @@ impl TimeLimit {
         self.fixed_limit.unwrap_or(self.extended_limit.max(DEFAULT_LIMIT))
     }
 
-    fn call_begins(&mut self, start: Duration) {
-        if self.extends_on_progress {
-            self.pending_call_starts.push(start);
-        }
-    }
-
-    fn call_returns(&mut self, start: Duration) {
-        self.pending_call_starts.retain(|&other| other != start);
-    }
-
     /// Records progress, and returns the new limit if it has changed.
     fn extend(&mut self, now: Duration) -> Option<Duration> {
+        self.last_progress = Some(now);
         if !self.extends_on_progress {
             return None;
         }
         let before = self.current();
         // Busy clients must not prolong a test in which one client is stuck.
-        let progress = self.pending_call_starts.first().unwrap_or(&now);
+        let progress = self.pending_calls.keys().next().unwrap_or(&now);
         self.extended_limit = MAX_LIMIT.min(Duration::from_secs(progress.as_secs()) + IDLE_TIMEOUT);
         (self.current() != before).then(|| self.current())
     }
@@ -90,8 +84,15 @@ impl Context {
     /// Records that a client begins a call, and returns its [time](Self::history_time).
     #[doc(hidden)]
     pub fn call_begins(&self) -> i64 {
+        self.described_call_begins("a call".to_owned())
+    }
+
+    /// Like [`call_begins`](Self::call_begins), with a description such as `get("k")`.
+    #[doc(hidden)]
+    pub fn described_call_begins(&self, description: String) -> i64 {
         let start = self.history_time();
-        self.time_limit().with(|limit| limit.call_begins(Duration::from_nanos(start as u64)));
+        let time = Duration::from_nanos(start as u64);
+        self.time_limit().with(|limit| limit.pending_calls.insert(time, description));
         self.note_progress();
         start
     }
@@ -99,7 +100,8 @@ impl Context {
     /// Records the return of the call that began at `start`.
     #[doc(hidden)]
     pub fn call_returns(&self, start: i64) {
-        self.time_limit().with(|limit| limit.call_returns(Duration::from_nanos(start as u64)));
+        let time = Duration::from_nanos(start as u64);
+        self.time_limit().with(|limit| limit.pending_calls.remove(&time));
         self.note_progress();
     }
 

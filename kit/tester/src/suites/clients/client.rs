@@ -43,7 +43,7 @@ impl<C, R: Calls> Client<C, R> {
     pub fn begin(&self, what: fmt::Arguments<'_>) -> RecordedCall<'_, R> {
         log::debug!(target: "CLNT", "{} calls {what}", thread::label());
         let target = self.number.map(|number| (&*self.history, number));
-        let call = RecordedCall::begin(&self.context, target);
+        let call = RecordedCall::begin(&self.context, target, fmt::format(what));
         note_operation(|| what.to_string());
         call
     }

@@ -71,12 +71,16 @@ pub struct RecordedCall<'a, R: Calls> {
 }
 
 impl<'a, R: Calls> RecordedCall<'a, R> {
-    pub(super) fn begin(context: &'a Context, recording: Option<(&'a History<R>, usize)>) -> Self {
+    pub(super) fn begin(
+        context: &'a Context,
+        recording: Option<(&'a History<R>, usize)>,
+        description: String,
+    ) -> Self {
         if let Some((History(_, in_progress), client)) = recording {
             RunOptions::edits().admit(client, in_progress);
             in_progress.fetch_add(1, Relaxed);
         }
-        RecordedCall { recording, context, start_time: context.call_begins() }
+        RecordedCall { recording, context, start_time: context.described_call_begins(description) }
     }
 
     /// Records a call that returns now. `describe` returns its input and output.
