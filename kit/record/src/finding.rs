@@ -210,7 +210,8 @@ pub enum WriteRole {
 #[non_exhaustive]
 #[doc(alias = "invariant violation")]
 pub struct Breach {
-    /// The name of the rule: a chapter and a number, as in `raft-2a:1`, or any text.
+    /// The name of the rule: a chapter and a number, as in `raft-2a:1`, or any text. It is empty if
+    /// the steps do not show which rule is broken.
     pub rule: String,
     /// The server, with the number that it has in the trace.
     pub server: u64,
@@ -226,6 +227,13 @@ pub struct Breach {
     /// Whether the evidence is what the servers' views show.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub from_view: bool,
+    /// Whether the step only reveals the violation, so that `server` may be correct.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_symptom: bool,
+    /// The server and the time of each further step that the check cites.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub related: Vec<(u64, u64)>,
 }
 
 /// A numbered rule of a lab.

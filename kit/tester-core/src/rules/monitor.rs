@@ -250,10 +250,14 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
         let servers = self.all_servers();
         let load_site =
             self.servers[step.server].last_load_site.filter(|_| step.origin.lock_site.is_none());
-        self.rules.checks.iter().try_for_each(|(name, check)| {
-            check(&self.rules.shared_state, step, &servers)
-                .map_err(|it| StopReason::Broken(name, Broken { load_site, ..it }))
-        })
+        for (name, check) in &self.rules.checks {
+            if let Err(mut broken) = check(&self.rules.shared_state, step, &servers) {
+                broken.0.load_site = load_site;
+                broken.0.cause = (self.rules.find_cause)(&self.rules.shared_state, step, &servers);
+                return Err(StopReason::Broken(name, broken));
+            }
+        }
+        Ok(())
     }
 
     fn check(&mut self, step: &Step<V>) -> Result<(), StopReason> {

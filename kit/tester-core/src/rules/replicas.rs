@@ -140,16 +140,19 @@ fn replicas_agree(
     );
     let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
-        Some((equal, _)) if equal + 1 == *index => text += "; this is the first index that differs",
+        Some((equal, _)) if equal + 1 == *index => {
+            text += "; this is the first compared index that differs"
+        }
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
         None => {}
     }
-    let broken = step.broke_in(text, |view| match view {
+    let mut broken = step.broke_in(text, |view| match view {
         Some((index, state)) => format!("index {index}: {state}"),
         None => "(not read)".to_owned(),
     });
-    let alternative = Some(Box::new(likely_cause(*index, first, step)));
-    Err(Broken { is_divergence: true, alternative, ..broken })
+    broken.0.alternative = Some(likely_cause(*index, first, step));
+    broken.0.is_divergence = true;
+    Err(broken)
 }
 
 /// Returns why two steps may differ at `index`. The views cannot prove that a step installs a

@@ -11,7 +11,7 @@ use record::{Breach, FailureKind, Finding, Rule};
 
 use super::handbook;
 use super::monitor::{ClusterMonitor, Event, Monitor, StopReason};
-use super::step::{Broken, OtherCause};
+use super::step::{Blame, Broken, Cause, OtherCause, Violation, location};
 use crate::run::context::Context;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
@@ -142,7 +142,7 @@ pub(crate) fn on_event(context: &Context, id: usize, event: Event) {
 
 fn handle_stop(context: &Context, end: StopReason) {
     match end {
-        StopReason::Broken(rule, broken) => report_violation(context, rule, &broken),
+        StopReason::Broken(rule, broken) => report_violation(context, rule, broken),
         StopReason::InvalidView(why) => {
             context.warn(&format!("{why}; so the rules are not checked"));
         }
@@ -178,17 +178,14 @@ impl State {
     }
 }
 
-fn report_violation(context: &Context, rule: &'static str, broken: &Broken) {
+fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
+    // A replay must fail with the same message and location, even if it knows more of the cause.
+    let message = headline(rule, &symptom.0);
+    let check = symptom.0.origin.lock_site.map(location);
+    let (rule, Broken(broken)) = root_cause(rule, symptom);
     let origin = &broken.origin;
-    let mut breach = Breach::default();
-    breach.rule = rule.to_owned();
-    breach.server = origin.server_id as u64;
-    breach.nanos = origin.time.as_nanos() as u64;
-    breach.noticed = labrt::time::peek().as_nanos() as u64;
-    breach.place = origin.lock_site.map(location);
-    breach.diverged = broken.is_divergence;
-    breach.from_view = true;
-    let mut lines = violation_lines(rule, broken);
+    let breach = to_breach(rule, &broken);
+    let mut lines = violation_lines(rule, &broken);
     lines.push(VIEW_CAVEAT.to_owned());
     if let Some(alternative) = &broken.alternative {
         context.hint(describe_alternative(alternative));
@@ -206,20 +203,63 @@ fn report_violation(context: &Context, rule: &'static str, broken: &Broken) {
         return context.warn_about(subject, &format!("{}{location}\n{VIEW_CAVEAT}", lines[0]));
     }
     let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.server_id]);
-    finding.check = origin.lock_site.map(location);
-    crate::raise(finding, lines[0].clone());
+    finding.check = check;
+    crate::raise(finding, message);
 }
 
-/// Describes a violation. The first line does not depend on whether the run is recorded.
-fn violation_lines(rule: &str, broken: &Broken) -> Vec<String> {
-    let Broken { text, origin, before, after, load_site, .. } = broken;
-    let numbered = handbook::parse_rule(rule);
-    let name = numbered.as_ref().map_or_else(
-        || format!("the rule that {rule}"),
-        |rule| format!("rule {} of {}", rule.number, handbook::chapter_path(rule)),
-    );
+/// Returns the cause of a violation with a line about its consequence, or else the violation itself.
+fn root_cause(rule: &'static str, Broken(mut symptom): Broken) -> Cause {
+    let Some((rule, mut cause)) = symptom.cause.take() else { return (rule, Broken(symptom)) };
+    if !Arc::ptr_eq(&cause.0.origin, &symptom.origin) {
+        let text = match symptom.blame {
+            Blame::Step | Blame::Request => {
+                format!("S{}: {}", symptom.origin.server_id, symptom.text)
+            }
+            Blame::RuleOnly | Blame::Unknown => symptom.text,
+        };
+        cause.0.facts.push(("later", symptom.origin.describe(&text)));
+        cause.0.related.push(symptom.origin);
+    }
+    (rule, cause)
+}
+
+fn to_breach(rule: &str, broken: &Violation) -> Breach {
+    let mut breach = Breach::default();
+    if broken.blame != Blame::Unknown {
+        breach.rule = rule.to_owned();
+    }
+    breach.server = broken.origin.server_id as u64;
+    breach.nanos = broken.origin.time.as_nanos() as u64;
+    breach.noticed = labrt::time::peek().as_nanos() as u64;
+    breach.place = broken.origin.lock_site.map(location);
+    breach.diverged = broken.is_divergence;
+    breach.from_view = true;
+    breach.is_symptom = matches!(broken.blame, Blame::RuleOnly | Blame::Unknown);
+    for step in &broken.related {
+        breach.related.push((step.server_id as u64, step.time.as_nanos() as u64));
+    }
+    breach
+}
+
+fn headline(rule: &str, Violation { text, blame, origin, .. }: &Violation) -> String {
+    let name = match handbook::parse_rule(rule) {
+        Some(rule) => format!("rule {} of {}", rule.number, handbook::chapter_path(&rule)),
+        None => format!("the rule that {rule}"),
+    };
+    match blame {
+        Blame::Step | Blame::Request => format!("S{} breaks {name}: {text}", origin.server_id),
+        Blame::RuleOnly => format!("{name} is broken: {text}"),
+        Blame::Unknown => text.clone(),
+    }
+}
+
+/// Describes a violation, beginning with its headline.
+fn violation_lines(rule: &str, broken: &Violation) -> Vec<String> {
+    let Violation { blame, origin, before, after, load_site, .. } = broken;
+    let numbered = handbook::parse_rule(rule).filter(|_| *blame != Blame::Unknown);
     let thread = origin.thread.as_ref().map(|name| format!("thread {name}, ")).unwrap_or_default();
     let step = match origin.lock_site {
+        Some(call) if *blame == Blame::Request => format!("the call at {}", location(call)),
         Some(lock) => format!("{thread}under the lock at {}", location(lock)),
         None => "its start".to_owned(),
     };
@@ -243,9 +283,9 @@ fn violation_lines(rule: &str, broken: &Broken) -> Vec<String> {
         ),
     ];
     let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
-    let first = format!("S{} breaks {name}: {text}", origin.server_id);
-    let mut all = vec![first];
-    all.extend(details.into_iter().filter_map(line));
+    let facts = broken.facts.iter().map(|(label, text)| (*label, Some(short(text))));
+    let mut all = vec![headline(rule, broken)];
+    all.extend(details.into_iter().chain(facts).filter_map(line));
     all
 }
 
@@ -254,7 +294,7 @@ fn describe_alternative(alternative: &OtherCause) -> String {
         OtherCause::View(advice) => format!("the view itself may be wrong: {advice}"),
         OtherCause::Code(hint) => (*hint).to_owned(),
         OtherCause::Step(rule, other) => {
-            format!("perhaps {}", violation_lines(rule, other).join("\n"))
+            format!("perhaps {}", violation_lines(rule, &other.0).join("\n"))
         }
     }
 }
@@ -267,10 +307,6 @@ fn reformat_json(text: &str) -> String {
         }
         _ => text.to_owned(),
     }
-}
-
-fn location(lock: &Location<'_>) -> String {
-    format!("{}:{}", printing::with_slashes(lock.file()), lock.line())
 }
 
 #[cfg(test)]

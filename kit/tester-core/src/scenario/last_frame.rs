@@ -45,7 +45,7 @@ fn find_stop(transcript: &Transcript, outcome: &Outcome) -> Option<Stop> {
         stop.parties = vec![name(*party)];
         stop.location.clone_from(location);
     } else if let Some(breach) = &outcome.finding.breach {
-        stop.parties = vec![name(breach.server as usize)];
+        stop.parties = Vec::from_iter((!breach.is_symptom).then(|| name(breach.server as usize)));
         stop.location.clone_from(&breach.place);
     } else if let Some(failure) = outcome.failure() {
         if stop.parties.is_empty() {
