@@ -45,14 +45,14 @@ fn forget_mem_3A() {
                 group.peer(i).min(),
                 11,
                 WrongResult { servers: [i] },
-                "wrong min() of peer {i}"
+                "wrong min() of peer {i} after all peers have called done(10) (rule 6)"
             );
         }
         let after = ALLOCATOR.settled_bytes();
         ensure!(
             after <= before / 2,
             TooCostly { expected: before / 2, found: after },
-            "memory use did not shrink enough: {before} -> {after} bytes; the limit is {}",
+            "memory use did not shrink enough: {before} -> {after} bytes; the limit is {} (rule 6)",
             before / 2
         );
 
@@ -65,7 +65,7 @@ fn forget_mem_3A() {
                         fate,
                         Fate::Forgotten,
                         WrongResult { index: seq, servers: [i] },
-                        "status of instance {seq} at peer {i}"
+                        "status of instance {seq} at peer {i}, which is below min() (rule 6)"
                     );
                 }
             }

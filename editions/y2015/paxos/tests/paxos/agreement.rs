@@ -39,7 +39,12 @@ fn basic_3A() {
         for seq in [6, 5, 4, 3] {
             group.wait_for(seq, 3);
         }
-        ensure_eq!(group.peer(0).max(), Some(7), WrongResult { servers: [0] }, "wrong max()");
+        ensure_eq!(
+            group.peer(0).max(),
+            Some(7),
+            WrongResult { servers: [0] },
+            "wrong max() of peer 0, which has started instance 7"
+        );
     });
 }
 

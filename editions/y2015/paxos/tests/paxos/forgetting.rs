@@ -18,7 +18,7 @@ fn check_min(group: &Group, wanted: u64) {
             group.peer(i).min(),
             wanted,
             WrongResult { servers: [i] },
-            "wrong min() of peer {i}"
+            "wrong min() of peer {i} (rule 6)"
         );
     }
 }
@@ -116,7 +116,7 @@ fn done_max_3A() {
                 group.peer(i).max(),
                 Some(10),
                 WrongResult { servers: [i] },
-                "wrong max() of peer {i}"
+                "wrong max() of peer {i} after done(10), which must not lower it"
             );
         }
     });

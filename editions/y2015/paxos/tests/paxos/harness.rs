@@ -29,11 +29,12 @@ use labrpc::Service;
 use labrt::thread::{on_behalf_of, sleep};
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
+use tester::for_suites::Shared;
 use tester::{
     Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, ensure, fail, watch,
 };
 
-use rules::{View, Views};
+use rules::{CallLog, View, Views};
 
 /// Makes the peers of a test.
 pub(crate) type MakePeer = Factory<Box<dyn Peer>>;
@@ -46,6 +47,11 @@ pub(crate) trait Peer: Node {
     fn max(&self) -> Option<u64>;
     fn min(&self) -> u64;
     fn view(&self) -> Option<Views>;
+
+    /// Starts recording the calls of `start` and `done` for failure reports, if the peer can.
+    fn record_calls(&self) -> Option<CallLog> {
+        None
+    }
 }
 
 /// Makes the peers of this crate.
@@ -60,11 +66,12 @@ pub(crate) struct PaxosPeer {
     paxos: Arc<Paxos>,
     /// The peer's number in the run. The threads that a test's call starts belong to it.
     id: Option<usize>,
+    calls: Shared<Option<CallLog>>,
 }
 
 impl PaxosPeer {
     pub(crate) fn new(paxos: Arc<Paxos>) -> Self {
-        PaxosPeer { paxos, id: labrt::thread::server() }
+        PaxosPeer { paxos, id: labrt::thread::server(), calls: Shared::default() }
     }
 }
 
@@ -93,6 +100,9 @@ impl Node for PaxosPeer {
 
 impl Peer for PaxosPeer {
     fn start(&self, seq: u64, value: Bytes) {
+        if let Some(calls) = self.calls.get() {
+            calls.add_start(seq, &value);
+        }
         on_behalf_of(self.id, || {
             tester::note_action(|| format!("start(seq={seq}, {value:?})"));
             self.paxos.start(seq, value);
@@ -118,6 +128,9 @@ impl Peer for PaxosPeer {
     }
 
     fn done(&self, seq: u64) {
+        if let Some(calls) = self.calls.get() {
+            calls.add_done(seq);
+        }
         on_behalf_of(self.id, || {
             tester::note_action(|| format!("done(seq={seq})"));
             self.paxos.done(seq);
@@ -152,6 +165,10 @@ impl Peer for PaxosPeer {
         views.sort_by_key(|view| view.seq);
         Some(views)
     }
+
+    fn record_calls(&self) -> Option<CallLog> {
+        Some(self.calls.with(|calls| calls.get_or_insert_default().clone()))
+    }
 }
 
 /// The peers of a test.
@@ -163,7 +180,11 @@ impl Group {
     /// Starts `n` peers on a reliable network, and checks the rules at each of their steps.
     pub(crate) fn new(ctx: &Context, make: MakePeer, n: usize) -> Self {
         let group = Self::without_rules(ctx, make, n);
-        group.cluster.check_rules(rules::all(), |peer| peer.view());
+        let logs: Option<Vec<_>> = group.all().map(|i| group.peer(i).record_calls()).collect();
+        let logs = logs.unwrap_or_default();
+        let rules = rules::all()
+            .explain(move |memory, step, servers| rules::find_cause(memory, step, servers, &logs));
+        group.cluster.check_rules(rules, |peer| peer.view());
         ctx.suggest_search();
         group
     }
@@ -220,7 +241,7 @@ impl Group {
                 other == value,
                 Disagreement { index: seq, servers: [first, i], expected: value, found: other },
                 "decided values do not match: instance {seq} is {value:?} at peer {first}, and \
-                 {other:?} at peer {i}"
+                 {other:?} at peer {i} (rule 1)"
             );
         });
         1 + others.count()
@@ -254,7 +275,7 @@ impl Group {
         fail!(
             NoProgress { index: seq, expected: wanted, found: decided, servers },
             "too few peers know the decision of instance {seq}: {decided} of the peers, but the \
-             test needs {wanted}\nit is pending at the peers {servers:?}"
+             test needs {wanted} (rule 7)\nit is pending at the peers {servers:?}"
         );
     }
 
@@ -273,7 +294,7 @@ impl Group {
             decided <= max,
             Violation { index: seq, expected: max, found: decided },
             "too many peers know the decision of instance {seq}: {decided} of the peers, but at \
-             most {max} may know it"
+             most {max} may know it, because the others cannot reach a majority (rule 5)"
         );
     }
 

@@ -66,15 +66,17 @@ macro_rules! script {
 }
 
 script!(a_vote_below_a_promise: "S0 p2; S0 p2 a1x" => "S0 breaks rule 2 of");
-script!(a_vote_below_a_vote: "S0 a2x; S0 a1y" => "S0 breaks rule 2 of");
+script!(a_vote_below_a_vote: "S0 a2x; S0 a1y" => "has accepted (2, 0); accepting");
 script!(a_promise_falls: "S0 p2; S0 p1" => "takes back its promise");
 script!(a_promise_clears_a_vote: "S0 p1 a1x; S0 p2" => "S0 breaks rule 13 of");
 script!(a_vote_is_not_stored: "S0 a1x; S1 p1; S0 a1x dx" => "hint: perhaps S1 breaks rule 13 of");
-script!(one_number_two_values: "S0 a1x; S1 a1y" => "S1 breaks rule 3 of");
-script!(another_value_after_a_majority: "S0 a1x; S1 a1x; S2 a2y" => "S2 breaks rule 4 of");
-script!(a_majority_after_another_value: "S2 a2y; S0 a1x; S1 a1x" => "S2 breaks rule 4 of");
-script!(a_decision_without_a_majority: "S0 a1x; S0 a1x dx" => "S0 breaks rule 5 of");
-script!(two_decisions: "S0 a1x; S1 a1x; S0 a1x dx; S2 dy" => "S2 breaks rule 1 of");
+script!(one_number_two_values: "S0 a1x; S1 a1y" => "rule 3 of book/src/labs/paxos.md is broken");
+script!(a_promise_renumbers_a_vote: "S0 p1 a1x; S0 p2 a2x; S1 p2 a2y" => "\n    in instance 0, S1 accepts");
+script!(another_value_after_a_majority: "S0 a1x; S1 a1x; S2 a2y" => "\n    in instance 0, S2 accepts b\"y\"");
+script!(a_majority_after_another_value: "S2 a2y; S0 a1x; S1 a1x" => "\n    in instance 0, S2 accepts b\"y\"");
+script!(a_wrong_value_shows_its_promises: "S0 a1x; S1 a1x; S1 p2 a1x; S2 p2; S2 p2 a2y" => "S1 promises (2, 0), and has accepted b\"x\" with (1, 0)");
+script!(a_decision_without_a_majority: "S0 a1x; S0 a1x dx" => "rule 5 of book/src/labs/paxos.md is broken");
+script!(two_decisions: "S0 a1x; S1 a1x; S0 a1x dx; S2 dy" => "rule 1 of book/src/labs/paxos.md is broken");
 
 script!(a_minority_may_lose: "S0 a1x; S1 a2y; S2 a2y; S1 a2y dy; S0 a1x dy" =>);
 script!(a_decided_peer_may_drop_its_votes: "S0 p1 a1x; S1 p1 a1x; S0 dx; S1 a0x dx" =>);

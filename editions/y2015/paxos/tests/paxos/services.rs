@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use labrt::time::Duration;
 use paxos::Fate;
-use tester::{ensure, wait_for};
+use tester::{ensure, wait_for_ok};
 
 use crate::harness::Group;
 
@@ -90,30 +90,32 @@ impl Services {
     }
 
     fn check_peer(&mut self, i: usize) {
-        let needed = self.services.iter().map(|service| service.needs).min().unwrap_or(0);
+        let slowest = self.group.all().min_by_key(|&it| self.services[it].needs).unwrap_or(i);
+        let needed = self.services[slowest].needs;
         let (peer, service) = (self.group.peer(i), &mut self.services[i]);
         let (min, max) = (peer.min(), peer.max());
         ensure!(
             min >= service.min,
             Violation { servers: [i], expected: service.min, found: min },
-            "min() of peer {i} fell from {} to {min}",
+            "min() of peer {i} fell from {} to {min}, but must never decrease (rule 12)",
             service.min
         );
         ensure!(
             max >= service.max,
             Violation { servers: [i], expected: service.max, found: max },
-            "max() of peer {i} fell from {:?} to {max:?}",
+            "max() of peer {i} fell from {:?} to {max:?}, but must never decrease (rule 12)",
             service.max
         );
         ensure!(
             min <= needed,
             Violation { servers: [i], expected: needed, found: min },
-            "min() of peer {i} is {min}, but a service has not called done({needed})"
+            "min() of peer {i} is {min}, but peer {slowest} has not called done({needed}) (rule 6)"
         );
         ensure!(
             max < Some(self.end),
             Violation { servers: [i], found: max },
-            "max() of peer {i} is {max:?}, but no peer has started instance {} or a later one",
+            "max() of peer {i} is {max:?}, but no peer has started instance {} or a later one \
+             (rule 12)",
             self.end
         );
         (service.min, service.max) = (min, max);
@@ -124,13 +126,15 @@ impl Services {
                     ensure!(
                         is_valid,
                         Violation { index: seq, servers: [i], found: value },
-                        "nobody has proposed {value:?} for instance {seq}"
+                        "instance {seq} is {value:?} at peer {i}, but nobody has proposed this value \
+                         for it (rule 1)"
                     );
                     let known = self.decided.entry(seq).or_insert_with(|| value.clone());
                     ensure!(
                         *known == value,
                         Disagreement { index: seq, servers: [i], expected: known, found: value },
-                        "instance {seq} is {value:?} at peer {i}, but was decided as {known:?}"
+                        "instance {seq} is {value:?} at peer {i}, but was decided as {known:?} \
+                         (rule 1)"
                     );
                     service.learned.insert(seq);
                 }
@@ -139,14 +143,17 @@ impl Services {
                     ensure!(
                         is_new,
                         Violation { index: seq, servers: [i] },
-                        "peer {i} no longer knows the decision of instance {seq}"
+                        "peer {i} no longer knows the decision of instance {seq}: its status is \
+                         Pending, but was Decided({:?}) (rule 1)",
+                        self.decided[&seq]
                     );
                 }
                 Fate::Forgotten => {
                     ensure!(
                         seq < needed,
                         Violation { index: seq, servers: [i] },
-                        "peer {i} has forgotten instance {seq}, which a service still needs"
+                        "peer {i} has forgotten instance {seq}, but peer {slowest} has not called \
+                         done({seq}) (rule 6)"
                     );
                 }
             }
@@ -159,11 +166,14 @@ impl Services {
         for (i, seq) in self.unknown() {
             self.start(i, seq);
         }
-        wait_for("all peers to learn all decisions", TIMEOUT, || {
-            let all_known = self.unknown().is_empty();
+        wait_for_ok("all peers to learn all decisions", TIMEOUT, || {
+            let unknown = self.unknown();
             // Check after `unknown`, so that the services learn all decisions.
             self.check();
-            all_known.then_some(())
+            match unknown.first() {
+                Some((i, seq)) => Err(format!("instance {seq} is pending at peer {i} (rule 7)")),
+                None => Ok(()),
+            }
         });
     }
 
@@ -183,9 +193,15 @@ impl Services {
         self.group.all().for_each(|i| self.done(i, true));
         // The messages of these instances tell all peers that all are done.
         self.group.all().for_each(|i| self.start(i, end + i as u64));
-        wait_for("all peers to forget all instances", TIMEOUT, || {
+        wait_for_ok("all peers to forget all instances", TIMEOUT, || {
             self.check();
-            self.group.all().all(|i| self.group.peer(i).min() == end).then_some(())
+            for i in self.group.all() {
+                let min = self.group.peer(i).min();
+                if min != end {
+                    return Err(format!("min() of peer {i} is {min} instead of {end} (rule 6)"));
+                }
+            }
+            Ok(())
         });
     }
 }

@@ -3,12 +3,17 @@
 //! Each holds for every safe design, so it may be weaker than the handbook's rule. For example, a
 //! peer may drop its votes when it knows the decision.
 
+#[path = "rules/causes.rs"]
+mod causes;
+
 use std::collections::BTreeMap;
 use std::fmt;
 
 use bytes::Bytes;
 use labrpc::codec;
 use tester::rules::{self, Broken, Kind, Rules};
+
+pub(super) use causes::{CallLog, find_cause};
 
 type Number = (u64, u64);
 
@@ -34,11 +39,18 @@ pub(crate) type Memory = BTreeMap<u64, Past>;
 #[derive(Default)]
 pub(crate) struct Past {
     votes: Vec<Vote>,
-    /// The first decision, and its peer.
-    decision: Option<(Bytes, usize)>,
+    /// The first decision, and its step.
+    decision: Option<(Bytes, Step)>,
+    /// The remaining fields only explain violations. These votes came after the peer's decision.
+    late_votes: Vec<Vote>,
+    /// The steps that have raised a promise, and have accepted nothing.
+    promises: Vec<(Number, Step)>,
+    /// The steps in which a peer has freed the instance.
+    frees: Vec<Step>,
 }
 
 /// A peer has accepted a proposal.
+#[derive(Clone)]
 struct Vote {
     number: Number,
     value: Bytes,
@@ -48,6 +60,9 @@ struct Vote {
 /// The maximum total of instances in a run's views. Only tests with over fifty instances reach it.
 const BUDGET: usize = 100_000;
 
+/// Several numbered rules together ensure this invariant.
+const CHOSEN_VALUE: &str = "later proposals have the chosen value";
+
 /// Returns the invariants, ordered so that a cause comes before its consequences.
 pub(crate) fn all() -> Rules<Views, Memory> {
     Rules::new(Memory::new())
@@ -55,7 +70,7 @@ pub(crate) fn all() -> Rules<Views, Memory> {
         .rule("paxos:2", an_acceptor_keeps_its_promise)
         .rule("paxos:13", a_promise_keeps_the_vote)
         .rule("paxos:3", a_number_has_one_value)
-        .rule("paxos:4", later_proposals_have_the_chosen_value)
+        .rule(CHOSEN_VALUE, later_proposals_have_the_chosen_value)
         .rule("paxos:5", a_majority_has_accepted_a_decision)
         .rule("paxos:1", an_instance_has_one_decision)
         .remember(remember)
@@ -64,9 +79,19 @@ pub(crate) fn all() -> Rules<Views, Memory> {
 fn an_acceptor_keeps_its_promise(_: &Memory, step: &Step, _: &Servers) -> Verdict {
     for (before, after) in changes(step).filter(|(_, after)| after.decided.is_none()) {
         let Some(promise) = before.map(View::promise) else { continue };
+        let is_explicit = before.is_some_and(|before| before.promised == promise);
         let accepted = new_vote(step, before, after).map(|vote| vote.number);
         let text = match accepted.filter(|&number| number < promise) {
-            Some(number) => format!("it accepts {number:?} after its promise for {promise:?}"),
+            Some(number) if is_explicit => {
+                format!("it accepts {number:?} after its promise for {promise:?}")
+            }
+            Some(number) => format!(
+                "it accepts {number:?} after it has accepted {promise:?}; accepting must raise the \
+                 promise"
+            ),
+            None if after.promise() < promise && !is_explicit => {
+                format!("it takes back the promise that it made by accepting {promise:?}")
+            }
             None if after.promise() < promise => {
                 format!("it takes back its promise for {promise:?}")
             }
@@ -94,40 +119,26 @@ fn a_promise_keeps_the_vote(_: &Memory, step: &Step, _: &Servers) -> Verdict {
 }
 
 fn a_number_has_one_value(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
-    for (seq, Vote { number, value, .. }) in new_votes(step) {
-        let is_rival = |vote: &&Vote| vote.number == number && vote.value != value;
-        if let Some(rival) = votes(memory, seq).find(is_rival) {
-            let (peer, other) = (rival.step.server, &rival.value);
-            let text = format!(
-                "it accepts {value:?} with the number {number:?}, with which S{peer} has accepted \
-                 {other:?}: two proposers have used this number"
-            );
-            return Err(broke(step, seq, &text));
+    for (seq, new) in new_votes(step) {
+        if let Some(rival) = votes(memory, seq).find(|vote| vote.shares_number_with(&new)) {
+            return Err(causes::shared_number(seq, rival, &new));
         }
     }
     Ok(())
 }
 
+/// The views do not show replies, so they cannot tell a wrong proposer from a wrong promise.
 fn later_proposals_have_the_chosen_value(
     memory: &Memory,
     step: &Step,
     servers: &Servers,
 ) -> Verdict {
     for (seq, new) in new_votes(step) {
-        let all = || votes(memory, seq).chain([&new]);
-        let voters = |number| all().filter(|vote| vote.number == number).count();
+        let all = Vec::from_iter(votes(memory, seq).chain([&new]));
         // Only a pair with the new vote's number can be new.
-        let pairs = all().flat_map(|vote| [(vote, &new), (&new, vote)]);
-        let mut rivals = pairs.filter(|(a, b)| a.number < b.number && a.value != b.value);
-        if let Some((chosen, later)) =
-            rivals.find(|(it, _)| voters(it.number) >= servers.majority())
-        {
-            let text = format!(
-                "it accepts {:?} with the number {:?}, although a majority accepts {:?} with {:?}: \
-                 the proposer has not taken the value that it must",
-                later.value, later.number, chosen.value, chosen.number
-            );
-            return Err(broke(&later.step, seq, &text));
+        let mut pairs = all.iter().flat_map(|&vote| [(vote, &new), (&new, vote)]);
+        if let Some((chosen, later)) = pairs.find(|(a, b)| b.overrules(a, &all, servers)) {
+            return Err(causes::overruled_value(memory, seq, chosen, later, servers));
         }
     }
     Ok(())
@@ -146,7 +157,8 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
         if voters < servers.majority() && shows_votes() {
             let all = servers.all().len();
             let text = format!(
-                "it decides {value:?}, which at most {voters} of {all} peers have accepted"
+                "S{} decides {value:?}, which at most {voters} of {all} peers have accepted",
+                step.server
             );
             let since = votes(memory, seq).next().map(|vote| vote.step.time());
             let reply = servers.latest_reply(since.unwrap_or_default(), &holders);
@@ -156,7 +168,7 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
             let false_vote = reply.map(|reply| {
                 broke(reply, seq, "this handler may have accepted a value that it has not stored")
             });
-            return Err(broke(step, seq, &text).or("paxos:13", false_vote));
+            return Err(broke(step, seq, &text).without_culprit().or("paxos:13", false_vote));
         }
     }
     Ok(())
@@ -164,11 +176,13 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
 
 fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     for (seq, value) in new_decisions(step) {
-        if let Some((first, peer)) = decision(memory, seq).filter(|(first, _)| first != value) {
-            let text = format!("it decides {value:?}, but S{peer} has decided {first:?}");
-            let hint =
-                "check how a proposer chooses its value and counts the replies (rules 4 and 5)";
-            return Err(broke(step, seq, &text).or_hint(hint));
+        if let Some((other, first)) = decision(memory, seq).filter(|(other, _)| other != value) {
+            let text = format!(
+                "S{} decides {value:?}, but S{} has decided {other:?}",
+                step.server, first.server
+            );
+            // A learner decides what it is told.
+            return Err(broke(step, seq, &text).without_culprit());
         }
     }
     Ok(())
@@ -179,15 +193,16 @@ fn remember(memory: &mut Memory, step: &Step) {
         memory.entry(seq).or_default().votes.push(vote);
     }
     for (seq, value) in new_decisions(step) {
-        memory.entry(seq).or_default().decision.get_or_insert((value.clone(), step.server));
+        memory.entry(seq).or_default().decision.get_or_insert((value.clone(), step.clone()));
     }
+    causes::remember(memory, step);
 }
 
 fn votes(memory: &Memory, seq: u64) -> impl Iterator<Item = &Vote> {
     memory.get(&seq).into_iter().flat_map(|past| &past.votes)
 }
 
-fn decision(memory: &Memory, seq: u64) -> Option<&(Bytes, usize)> {
+fn decision(memory: &Memory, seq: u64) -> Option<&(Bytes, Step)> {
     memory.get(&seq)?.decision.as_ref()
 }
 
@@ -224,6 +239,20 @@ fn new_decisions(step: &Step) -> impl Iterator<Item = (u64, &Bytes)> {
 fn broke(step: &Step, seq: u64, text: &str) -> Broken {
     let show = |views: &Views| find(views, seq).map_or("no votes".to_owned(), View::to_string);
     step.broke_in(format!("in instance {seq}, {text}"), show)
+}
+
+impl Vote {
+    /// Returns whether two different proposals have the same number.
+    fn shares_number_with(&self, other: &Vote) -> bool {
+        self.number == other.number && self.value != other.value
+    }
+
+    /// Returns whether this vote contradicts a lower proposal that has a majority in `all`.
+    fn overrules(&self, lower: &Vote, all: &[&Vote], servers: &Servers) -> bool {
+        lower.number < self.number
+            && lower.value != self.value
+            && all.iter().filter(|vote| vote.number == lower.number).count() >= servers.majority()
+    }
 }
 
 impl View {
