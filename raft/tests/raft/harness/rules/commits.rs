@@ -10,20 +10,39 @@ pub(super) fn a_restart_commits_within_the_log(_: &Memory, step: &Step, _: &Serv
     if step.kind == Kind::Start { is_within_the_log(step) } else { Ok(()) }
 }
 
-/// A commit that obeys rule 5 can still contradict an earlier one. The check of that earlier commit
-/// has passed, for example, if the views of the peers were locked.
+/// Of two commits that contradict each other, either may be wrong. The check of the earlier one has
+/// passed, for example, if the views of the peers were locked.
 pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
-    let Err(broken) = agrees_with_earlier_commits(memory, step) else { return Ok(()) };
-    let after = step.after();
-    let own = (after.commit_index, after.term);
-    let is_latest = after.is_leader && memory.leaders.keys().next_back() == Some(&after.term);
-    let copies = servers.all().filter(|&i| servers.view(i).is_some_and(|view| view.has(own)));
-    if !is_latest || !after.has(own) || copies.count() < servers.majority() {
+    let Some(change @ (_, after)) = step.change() else { return Ok(()) };
+    let Some((entry @ (index, term), committed)) = conflict(memory, change) else { return Ok(()) };
+    // The following checks can name a rule for these steps.
+    if after.lacks_committed()
+        || after.is_leader && unsafe_commit(memory, change, servers).is_some()
+    {
         return Ok(());
     }
-    let hint = "this step is probably correct, because a majority has its entry. Check how the \
-                other entry was committed: by an earlier leader (rules 4 and 5), or at a restart";
-    Err(broken.or_hint(hint))
+    let text = format!(
+        "S{} commits entry {index} of term {term}, but an entry of term {committed} was committed at \
+         this index",
+        step.server
+    );
+    let broken = step.broke(text).without_rule();
+    let leader = memory.leaders.get(&after.term).filter(|_| !after.is_leader);
+    if leader.is_some_and(|leader| !memory.has(leader, entry)) {
+        // The views do not show up to which index a follower has compared the logs.
+        return Err(broken.or_hint(
+            "its leader does not have this entry. Check how a follower compares the logs (rule 2 of \
+             raft-2b.md), stores entries (rule 14) and limits its commit index (rule 6)",
+        ));
+    }
+    Err(with_first_commit(memory, broken, index))
+}
+
+/// Adds the step that first committed an index to a report.
+pub(super) fn with_first_commit(memory: &Memory, broken: Broken, index: u64) -> Broken {
+    let Some((last, step)) = memory.commit_steps.range(index..).next() else { return broken };
+    let text = format!("commits up to entry {last} in term {}", step.after().term);
+    broken.with_step("earlier", step, &text)
 }
 
 pub(super) fn a_leader_commits_with_a_majority(
@@ -33,7 +52,6 @@ pub(super) fn a_leader_commits_with_a_majority(
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
-    agrees_with_earlier_commits(memory, step)?;
     let Some(entry @ (index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let holders = holders(servers, entry, servers.majority());
     if holders.len() >= servers.majority() {
@@ -69,10 +87,6 @@ pub(super) fn a_follower_commits_what_is_committed(
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
     is_within_the_log(step)?;
-    // The views do not show up to which index a follower has compared the logs.
-    let hint = "the server may commit before it checks `prev_log_term`, or beyond the request's \
-                entries (rule 6); or that check itself may be wrong (rule 2)";
-    agrees_with_earlier_commits(memory, step).map_err(|broken| broken.or_hint(hint))?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);
     if !leader.is_some_and(|leader| leader.end.is_some() && servers.is_known(leader.server)) {
@@ -92,18 +106,15 @@ fn is_within_the_log(step: &Step) -> Verdict {
     Err(lacks_entries(step, text))
 }
 
-fn agrees_with_earlier_commits(memory: &Memory, step: &Step) -> Verdict {
-    let Some((before, after)) = step.change() else { return Ok(()) };
+/// Returns a newly committed entry that contradicts an earlier commit, and the earlier entry's term.
+fn conflict(memory: &Memory, (before, after): (&View, &View)) -> Option<(Entry, u64)> {
     let entries = after.entries_from(before.commit_index + 1);
     for (index, term) in entries.take_while(|&(index, _)| index <= after.commit_index) {
         if let Some(committed) = memory.committed_at(index).filter(|&its| its != term) {
-            return Err(step.broke(format!(
-                "it commits entry {index} of term {term}, but the committed entry at this index is \
-                 of term {committed}"
-            )));
+            return Some(((index, term), committed));
         }
     }
-    Ok(())
+    None
 }
 
 /// Returns the entry that a step is the first to commit, if a later leader could lack it.
@@ -112,7 +123,10 @@ fn unsafe_commit(
     (before, after): (&View, &View),
     servers: &Servers,
 ) -> Option<Entry> {
-    let index = Some(after.commit_index).filter(|&index| index > memory.committed.len() as u64)?;
+    let index = after.commit_index;
+    if index <= memory.committed.len() as u64 && conflict(memory, (before, after)).is_none() {
+        return None;
+    }
     let entry = (index, after.term_at(index).filter(|_| index > after.snapshot_index)?);
     let is_held_by = |entry, count| holders(servers, entry, count).len() >= count;
     let is_safe_in = |term| {

@@ -2,6 +2,7 @@
 
 use tester::rules::Kind;
 
+use super::commits::with_first_commit;
 use super::memory::{Memory, leads};
 use super::{Servers, Step, Verdict, lacks_entries};
 use crate::harness::view::{Entry, View};
@@ -135,11 +136,14 @@ pub(super) fn an_earlier_leader_replaces_no_entry(
     if !is_from_earlier || !all_leaders_have(memory, before.term..=after.term, entry) {
         return Ok(());
     }
-    Err(step.broke(format!(
-        "it is in term {}, but replaces entry {index} of term {term} with one of term {new}, which \
-         only a leader of an earlier term can have sent",
-        before.term
-    )))
+    let text = format!(
+        "S{} is in term {}, but replaces entry {index} of term {term} with one of term {new}, which \
+         the leader of its term does not have",
+        step.server, before.term
+    );
+    let hint = "the server may accept a request of an earlier term (rule 5 of raft-2a.md), or a \
+                deposed leader may send its entries with the new term (rule 19)";
+    Err(step.broke(text).without_rule().or_hint(hint))
 }
 
 pub(super) fn a_snapshot_keeps_later_entries(
@@ -162,6 +166,18 @@ pub(super) fn a_follower_removes_only_at_a_conflict(
 ) -> Verdict {
     let Some(change @ (before, after)) = step.change() else { return Ok(()) };
     match first_removed(change) {
+        // The rules let a follower replace an entry that contradicts the leader.
+        Some(entry @ (index, term))
+            if index <= before.commit_index
+                && memory.leaders.get(&after.term).is_some_and(|it| !memory.has(it, entry)) =>
+        {
+            let text = format!(
+                "S{} removes the committed entry {index} of term {term}, which the leader of term \
+                 {} does not have",
+                step.server, after.term
+            );
+            Err(with_first_commit(memory, lacks_entries(step, text).without_rule(), index))
+        }
         Some((index, term)) if index <= before.commit_index => Err(lacks_entries(
             step,
             format!("it removes entry {index} of term {term}, which it has committed"),
