@@ -4,6 +4,9 @@ use std::any::Any;
 use std::fmt;
 use std::time::Duration;
 
+/// In a thread's label, this comes before the number of its server: `'ticker' #4 of S1`.
+pub(crate) const SERVER_PREFIX: &str = " of S";
+
 /// The reason why a run failed: a panic in any of its threads, or a report of
 /// the simulator (deadlock, virtual time limit).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -25,6 +28,12 @@ impl Failure {
     /// failed for another reason.
     pub fn todo(&self) -> Option<&str> {
         todo_text(&self.message)
+    }
+
+    /// Returns the server that the failed thread has worked for.
+    #[doc(hidden)]
+    pub fn server(&self) -> Option<usize> {
+        self.thread.rsplit_once(SERVER_PREFIX)?.1.parse().ok()
     }
 }
 

@@ -4,8 +4,8 @@
 //! belongs to the latest `Event::Line`, and each line has at least one. What the lab's code prints
 //! belongs to the next frame. The tools pass frames on as JSON, so only the page reads them.
 //!
-//! The first frame is complete. Each later one has only the parties that have changed, and
-//! describes only the new messages.
+//! The first frame is complete. Unless its line is `servers`, it shows the state before that line.
+//! Each later one has only the parties that have changed, and describes only the new messages.
 
 use serde::Serialize;
 

@@ -49,7 +49,7 @@ fn find_stop(transcript: &Transcript, outcome: &Outcome) -> Option<Stop> {
         stop.location.clone_from(&breach.place);
     } else if let Some(failure) = outcome.failure() {
         if stop.parties.is_empty() {
-            stop.parties.extend(failure.thread.rsplit_once(" of ").map(|it| it.1.to_owned()));
+            stop.parties.extend(failure.server().map(name));
         }
         stop.location = source_line(outcome, failure);
     }
@@ -58,7 +58,7 @@ fn find_stop(transcript: &Transcript, outcome: &Outcome) -> Option<Stop> {
 
 fn source_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
     match outcome.finding.kind {
-        FailureKind::Stuck => outcome.run.notes.last()?.strip_prefix("at ").map(str::to_owned),
+        FailureKind::Stuck => outcome.run.backtraces.first()?.line_under_test(),
         FailureKind::Panic
         | FailureKind::Todo
         | FailureKind::Assertion

@@ -9,6 +9,7 @@ use record::frame::Party;
 use super::lab::Lab;
 use super::participants::{MAX_SERVERS, name};
 use crate::Context;
+use crate::run::locks::Shared;
 
 /// The number of characters that a field's value keeps at each end.
 const HEAD_TAIL_CHARS: usize = 150;
@@ -41,24 +42,37 @@ pub(super) struct PartyReader {
     /// Missing until all constructors have returned.
     painter: Option<ErasedPainter>,
     can_restart: bool,
+    /// The latest description of each server. Parsing is slow, and most steps change few servers.
+    descriptions: Arc<Shared<[Description; MAX_SERVERS]>>,
+}
+
+#[derive(Default)]
+struct Description {
+    text: String,
+    fields: Vec<(String, String)>,
 }
 
 impl PartyReader {
     pub(super) fn new(context: &Context) -> Self {
-        PartyReader { context: context.clone(), painter: None, can_restart: false }
+        PartyReader {
+            context: context.clone(),
+            painter: None,
+            can_restart: false,
+            descriptions: Arc::default(),
+        }
     }
 
     pub(super) fn of_lab<L: Lab>(lab: &L) -> Self {
         let node_of = lab.cluster().node_reader();
         let paint = lab.painter();
         PartyReader {
-            context: lab.stage().context().clone(),
             painter: Some(Arc::new(move |id, party| paint(id, node_of(id).as_deref(), party))),
             can_restart: L::CAN_RESTART,
+            ..PartyReader::new(lab.stage().context())
         }
     }
 
-    /// Returns a party with its whole log, or `None` if the painter has met a lock or panicked.
+    /// Returns a party with its whole log, or `None` if the painter is missing or cannot finish.
     pub(super) fn read(&self, id: usize, is_down: bool, now: Duration) -> Option<Party> {
         let mut party = blank_party(id);
         party.is_down = is_down;
@@ -75,7 +89,12 @@ impl PartyReader {
     /// Adds the fields of a server's `describe`.
     pub(super) fn add_fields(&self, server: usize, party: &mut Party, now: Duration) {
         match if_unlocked(|| peek_at(now, || self.context.state_of(server))) {
-            Some(Ok(Some(text))) => party.fields = shorten(story::fields(&text)),
+            Some(Ok(Some(text))) => self.descriptions.with(|latest| {
+                if latest[server].text != text {
+                    latest[server] = Description { fields: shorten(story::fields(&text)), text };
+                }
+                party.fields = latest[server].fields.clone();
+            }),
             Some(Ok(None)) => {}
             Some(Err(why)) => party.fields = vec![("describe panics".to_owned(), why)],
             None => party.notice = Some("state is locked"),
