@@ -69,3 +69,9 @@ fn a_saved_script_passes_whichever_command_cannot_be_followed() {
         assert!(end.contains(r#""failure":null"#), "{commands}: {end}");
     }
 }
+
+#[test]
+fn a_refusal_names_the_partition_that_has_lost_its_messages() {
+    let (_, end) = play("servers 3\npartition S0\nelect S0 by S1 S2", None);
+    assert!(end.contains("become the leader; a partition separates S0 from S1"), "{end}");
+}

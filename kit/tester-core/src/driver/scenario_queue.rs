@@ -1,13 +1,7 @@
 //! Iterates over a test's scripted scenarios. Each gets its own run, until one fails.
 
+use crate::report::outcome::ScenarioFile;
 use crate::run::locks::Shared;
-
-#[derive(Clone, Debug)]
-pub(crate) struct ScenarioFile {
-    pub(crate) path: String,
-    /// The seed in the file, which replaces the test's.
-    pub(crate) seed: Option<u64>,
-}
 
 pub(crate) struct ScenarioQueue {
     /// A scenario in Rust has no file.

@@ -125,6 +125,8 @@ impl Stage {
                 }
                 read_states();
             }
+            // As in an exchange, a held call must not block its link forever.
+            self.fail_held_calls(&|held| held.idle_time >= QUIET_PERIOD);
         }
         self.assign_ids();
     }
@@ -241,6 +243,11 @@ impl Stage {
     pub(super) fn advance_clocks(&self, parties: &[usize], time: Duration) {
         self.frames.capture_step(self);
         self.frames.add_time(time);
+        self.run_clocks(parties, time);
+    }
+
+    /// Like [`advance_clocks`](Self::advance_clocks), without a frame.
+    pub(super) fn run_clocks(&self, parties: &[usize], time: Duration) {
         parties.iter().copied().for_each(clocks::resume);
         thread::sleep(time);
         parties.iter().copied().for_each(clocks::stop);

@@ -18,6 +18,13 @@ impl Stage {
     /// After `allow refusals`, the test ends here instead, and passes.
     #[track_caller]
     pub fn refuse(&self, why: &str) -> ! {
+        let cut_link = self.transcript.with(|transcript| transcript.cut_link);
+        let why = match cut_link {
+            Some((from, to)) => {
+                &format!("{why}; a partition separates {} from {}", name(from), name(to))
+            }
+            None => why,
+        };
         if self.may_stop_early.get() {
             let note = format!("note: the scenario ends at this line, and passes: {why}");
             self.print(&note);

@@ -21,7 +21,7 @@ const MAX_BYTES_PER_LINE: usize = 8 << 20;
 #[derive(Default)]
 pub(super) struct FrameRecorder {
     first_line: Option<usize>,
-    omits_private: bool,
+    pub(super) omits_private: bool,
     state: Shared<State>,
 }
 
@@ -42,6 +42,8 @@ struct State {
     line_bytes: usize,
     /// The subjects of the test's warnings so far.
     warned_about: Vec<String>,
+    /// The label and the client of each thread that has begun an operation.
+    client_threads: Vec<(String, usize)>,
 }
 
 impl FrameRecorder {
@@ -72,6 +74,15 @@ impl FrameRecorder {
             state.time_since_read = IDLE_READ_INTERVAL;
             state.line_bytes = 0;
         });
+    }
+
+    /// Notes that the calling thread works for a client. labrt knows only the threads of servers.
+    pub(super) fn add_client_thread(&self, client: usize) {
+        self.state.with(|state| state.client_threads.push((labrt::thread::label(), client)));
+    }
+
+    pub(super) fn client_of(&self, thread: &str) -> Option<usize> {
+        self.state.with(|state| Some(state.client_threads.iter().find(|it| it.0 == thread)?.1))
     }
 
     pub(super) fn add_time(&self, time: Duration) {
@@ -171,7 +182,6 @@ impl FrameRecorder {
         frame.stop = stop;
         if self.omits_private {
             frame.warnings.clear();
-            frame.stop = frame.stop.map(|stop| Stop { location: None, ..stop });
         }
         let line = frame.line();
         self.state.with(|state| state.line_bytes += line.len());
@@ -261,3 +271,6 @@ fn describe(envelope: &Envelope) -> Message {
         fields: shorten(record::payload_text::fields(&text)),
     }
 }
+
+#[cfg(test)]
+mod tests;

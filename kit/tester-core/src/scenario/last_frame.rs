@@ -6,6 +6,7 @@ use labrt::Failure;
 use record::FailureKind;
 use record::frame::Stop;
 
+use super::frames::FrameRecorder;
 use super::participants::name;
 use super::player::Observer;
 use super::transcript::{AbortReason, Transcript};
@@ -17,10 +18,15 @@ const HEAD_TAIL_CHARS: usize = 150;
 /// Does nothing if the scenario has reached its end without a warning.
 pub(super) fn print(observer: &Observer, outcome: &Outcome) {
     let frames = &observer.frames;
-    if let Some(stop) = observer.transcript.with(|transcript| find_stop(transcript, outcome)) {
+    if let Some(mut stop) =
+        observer.transcript.with(|transcript| find_stop(transcript, frames, outcome))
+    {
         // A stuck thread still runs, so nobody may read its server.
         if outcome.finding.kind != FailureKind::Stuck {
             frames.read_parties(outcome.run.stats.lab_time);
+        }
+        if frames.omits_private {
+            omit_private(&mut stop, outcome);
         }
         frames.print(Some(stop));
     } else if !outcome.run.notes.is_empty() {
@@ -29,7 +35,17 @@ pub(super) fn print(observer: &Observer, outcome: &Outcome) {
     }
 }
 
-fn find_stop(transcript: &Transcript, outcome: &Outcome) -> Option<Stop> {
+fn omit_private(stop: &mut Stop, outcome: &Outcome) {
+    stop.location = None;
+    // The message of an `assert!` quotes its code, and that of a `panic!` may quote the state.
+    if outcome.failure().is_some() && outcome.finding.kind == FailureKind::Panic {
+        stop.headline = "the code panics".to_owned();
+    } else if outcome.finding.kind == FailureKind::Todo {
+        stop.headline = "the code reaches a `todo!`".to_owned();
+    }
+}
+
+fn find_stop(transcript: &Transcript, frames: &FrameRecorder, outcome: &Outcome) -> Option<Stop> {
     let message = match outcome.finding.kind {
         FailureKind::BrokenRule => outcome.violation_lines.first(),
         _ => transcript.stop_message.as_ref(),
@@ -49,7 +65,8 @@ fn find_stop(transcript: &Transcript, outcome: &Outcome) -> Option<Stop> {
         stop.location.clone_from(&breach.place);
     } else if let Some(failure) = outcome.failure() {
         if stop.parties.is_empty() {
-            stop.parties.extend(failure.server().map(name));
+            let party = failure.server().or(frames.client_of(&failure.thread));
+            stop.parties.extend(party.or(transcript.checked_party).map(name));
         }
         stop.location = source_line(outcome, failure);
     }

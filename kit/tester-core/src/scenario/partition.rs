@@ -17,6 +17,8 @@ impl Stage {
     /// Ends all partitions.
     pub fn heal(&self) {
         self.cuts.with(Vec::clear);
+        // A scenario in Rust has no lines, so nothing else resets this.
+        self.transcript.with(|transcript| transcript.cut_link = None);
     }
 
     /// Returns whether some parties are cut off.

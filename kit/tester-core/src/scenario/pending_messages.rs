@@ -30,6 +30,8 @@ pub(super) struct Envelope {
     pub(super) id: u64,
     /// How long it has travelled during `flow`.
     pub(super) age: Duration,
+    /// How long it has been held during `flow` since another call has used its link.
+    pub(super) idle_time: Duration,
     /// Assigned only if the message outlasts a command, to keep the numbers small.
     pub(super) number: Option<u64>,
     pub(super) is_held: bool,
@@ -108,6 +110,7 @@ impl MessageQueue {
             message,
             id: self.last_id,
             age: Duration::ZERO,
+            idle_time: Duration::ZERO,
             number: None,
             is_held: false,
             is_copy,
@@ -115,12 +118,18 @@ impl MessageQueue {
         });
     }
 
-    /// Lets the messages up to this id travel, unless they are held.
+    /// Lets the messages up to this id travel, and updates the idle time of the held ones.
     pub(super) fn add_age(&mut self, last_id: u64, time: Duration) {
+        let mut used_links = Vec::new();
         for envelope in &mut self.envelopes {
             if envelope.id <= last_id && !envelope.is_held {
                 envelope.age += time;
+                used_links.push(envelope.endpoints());
             }
+        }
+        for held in self.envelopes.iter_mut().filter(|envelope| envelope.is_held) {
+            let is_used = used_links.contains(&held.endpoints());
+            held.idle_time = if is_used { Duration::ZERO } else { held.idle_time + time };
         }
     }
 

@@ -20,6 +20,10 @@ pub(super) struct Transcript {
     pub(super) stop_message: Option<String>,
     /// The party that blocks, spins or floods the network, with the source line if it is known.
     pub(super) suspect: Option<(usize, Option<String>)>,
+    /// The party that this line checks, if it is an `expect`.
+    pub(super) checked_party: Option<usize>,
+    /// The sender and the receiver of the first message that this line has lost at a partition.
+    pub(super) cut_link: Option<(usize, usize)>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.
     pub(super) location: Option<String>,
     /// Each distinct line with its repeat count.

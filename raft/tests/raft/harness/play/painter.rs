@@ -33,9 +33,7 @@ fn paint(party: &mut Party, drawing: &Drawing, s: usize, view: Option<&View>, ap
     if party.leads {
         party.caption.push(format!("leads term {term}"));
         party.offer("Start a command", format!("start S{s} $"));
-        if drawing.rows.iter().filter(|row| row.role != "down").count() > 1 {
-            party.offer("Run its clock until it sends", format!("tick S{s}"));
-        }
+        party.offer("Run its clock for 100 ms", format!("tick S{s} 100ms"));
     } else {
         party.caption.push(format!("term {term}"));
         if let Some(vote) = view.and_then(|view| view.voted_for) {

@@ -8,7 +8,7 @@ use labrt::thread;
 use record::frame::{FIRST_LINE, Frame, OMIT_PRIVATE};
 use serde_json::{Value, json};
 
-use crate::scenario::{Command, Lab, Painter, Stage, States, read_view, test_own};
+use crate::scenario::{Command, Lab, Painter, Stage, States, client, read_view, test_own};
 use crate::{ChildTest, Cluster, Net, Node, Setup, ms};
 
 const BUG: &str = "FRAMES_BUG";
@@ -36,7 +36,7 @@ fn misbehave(bug: &str, state: &Mutex<u64>, end: &ClientEnd) {
     let _guard = state.lock();
     match bug {
         "todo" => todo!("2A"),                            // todo
-        "panic" => panic!("first\nsecond"),               // panic
+        "panic" => panic!("a secret"),                    // panic
         "deadlock" => drop(state.lock()),                 // deadlock
         "call" => _ = end.call::<_, ()>("Toy.Ping", &()), // call
         "spin" => loop {
@@ -79,6 +79,9 @@ impl Lab for BuggyLab {
 
     fn on(stage: Stage) -> Self {
         let cluster = Cluster::new(stage.context(), stage.servers(), Net::Reliable, Server::new);
+        if std::env::var(BUG).unwrap() == "clerk" {
+            stage.spawn(client(0), || todo!("3A")); // clerk
+        }
         BuggyLab(stage, cluster)
     }
 
@@ -114,19 +117,25 @@ fn frames(child: ChildTest, bug: &str, test: impl FnOnce()) -> Option<Vec<Value>
 
 #[test]
 fn the_last_frame_marks_the_server_and_gives_the_line() {
-    for bug in ["constructor", "todo", "panic", "deadlock", "call", "spin", "flood", "loop"] {
+    for bug in
+        ["constructor", "todo", "panic", "deadlock", "call", "spin", "flood", "loop", "clerk"]
+    {
         let Some(frames) = frames(ChildTest::new(), bug, || test_own::<BuggyLab>(|| {})) else {
             return;
         };
         assert_eq!(frames[0]["parties"][2]["name"], "S2", "{bug}");
         let stop = &frames.last().unwrap()["stop"];
-        assert_eq!(stop["parties"], json!(["S1"]), "{bug}: {stop}");
+        assert_eq!(
+            stop["parties"],
+            json!([if bug == "clerk" { "C0" } else { "S1" }]),
+            "{bug}: {stop}"
+        );
         assert_eq!(stop["is_refusal"], false, "{bug}");
         // The line of an endless loop comes from debug information, which this crate lacks.
         if bug != "loop" {
             let mark = format!("// {bug}");
-            let index = include_str!("frames.rs").lines().position(|it| it.ends_with(&mark));
-            let line = format!("frames.rs:{}", index.unwrap() + 1);
+            let index = include_str!("tests.rs").lines().position(|it| it.ends_with(&mark));
+            let line = format!("tests.rs:{}", index.unwrap() + 1);
             assert!(
                 stop["location"].as_str().is_some_and(|it| it.ends_with(&line)),
                 "{bug}: {stop}"
@@ -155,12 +164,12 @@ fn frames_show_fields_clients_partitions_and_locks() {
 }
 
 #[test]
-fn a_recording_has_only_the_headline_of_a_failure_and_no_fields() {
+fn a_recording_has_no_fields_warnings_or_source_code() {
     let child = ChildTest::new().env(OMIT_PRIVATE, "1");
     let Some(frames) = frames(child, "panic", || test_own::<BuggyLab>(|| {})) else { return };
-    assert_eq!(frames.last().unwrap()["stop"]["headline"], "first");
+    assert_eq!(frames.last().unwrap()["stop"]["headline"], "the code panics");
     let text = Value::from(frames).to_string();
-    for private in ["secret", "second", "a warning", "frames.rs"] {
+    for private in ["secret", "a warning", "tests.rs"] {
         assert!(!text.contains(private), "{private}: {text}");
     }
 }
