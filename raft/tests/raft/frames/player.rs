@@ -6,7 +6,7 @@ use std::process::Command;
 
 /// Returns the JSON of each frame from `first_line` on, and the event that ends the run.
 pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, String) {
-    let name = format!("request-{}-{:?}", std::process::id(), std::thread::current().id());
+    let name = format!("request-{}-{:?}", std::process::id(), labstd::thread::current().id());
     let request = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     fs::write(&request, format!(r#"{{"name": "f", "text": {text:?}, "seed": 1}}"#)).unwrap();
     let mut command = Command::new(std::env::current_exe().unwrap());
