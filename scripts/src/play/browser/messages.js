@@ -99,11 +99,12 @@ function colourOf(message) {
   return METHOD_COLOURS[[...methods].indexOf(message.method) % METHOD_COLOURS.length];
 }
 
-/** Returns `RV` for RequestVote, and `Pr` for Prepare. @param {Message} message */
+/** Returns `RV` for RequestVote, and `Pr` for Receive(Prepare). @param {Message} message */
 function abbreviation({ method, is_rejection }) {
   if (is_rejection) return "no";
-  const capitals = method.replace(/[^A-Z]/g, "");
-  return (capitals.length > 1 ? capitals : method).slice(0, 2);
+  const name = /\((.+)\)/.exec(method)?.[1] ?? method;
+  const capitals = name.replace(/[^A-Z]/g, "");
+  return (capitals.length > 1 ? capitals : name).slice(0, 2);
 }
 
 /** @param {Message} message */
@@ -129,7 +130,7 @@ export function listMessages(pictures) {
   for (const [i, message] of waiting.slice(0, MAX_DRAWN).entries()) {
     const buttons = hooks.messageActions(message).map((action) =>
       button(action, { id: `${action.label}-${i}`, title: `${action.label} ${titleOf(message)}` }));
-    const status = classes({ held: message.is_held, unreachable: message.is_blocked });
+    const status = classes({ held: message.is_held, blocked: message.is_blocked });
     rows.push(messageRow(message, status, buttons));
   }
   for (const { arrived, lost } of [...pictures].reverse()) {
@@ -148,7 +149,8 @@ function messageRow(message, status, buttons) {
     html("div", { class: "bar" },
       html("span", icon, abbreviation(message)),
       html("span", {}, titleOf(message)),
-      html("span", { class: "right" }, status && html("em", {}, status), ...buttons),
+      html("em", { class: "right" }, status),
+      buttons.length > 0 && html("span", { class: "actions" }, ...buttons),
     ),
     html("code", {}, contentsOf(message)),
   );

@@ -24,7 +24,8 @@ export function epochColour(epoch) {
 /** @param {Picture} picture */
 export function drawRing(picture) {
   const servers = picture.parties.filter((party) => !party.is_client);
-  placeParties(servers, picture.parties.filter((party) => party.is_client));
+  const clients = picture.parties.filter((party) => party.is_client);
+  placeParties(servers, clients);
   const links = [];
   for (const [i, server] of servers.entries()) {
     for (const peer of servers.slice(0, i)) {
@@ -33,6 +34,11 @@ export function drawRing(picture) {
       links.push(svg("path", { d, class: classes({ link: true, cut }) }));
     }
   }
+  // A client's links would crowd the picture, so they appear only with a message.
+  const routes = picture.waiting.filter((it) => clients.some(({ name }) => [it.from, it.to].includes(name)));
+  const d = routes.map(({ from, to }) => `M${positions[from]} ${positions[to]}`).join("");
+  links.push(svg("path", { d, class: "link" }));
+  document.body.classList.toggle("crowded", servers.length > 5);
   byId("links").replaceChildren(...picture.partition.map(groupShape), ...links);
   byId("parties").replaceChildren(...picture.parties.map((party) => partyShape(party, picture)));
   byId("groups").hidden = picture.partition.length === 0;
@@ -55,7 +61,7 @@ function placeParties(servers, clients) {
     positions[name] = [(i - (clients.length - 1) / 2) * CLIENT_SPACING, bottom];
   }
   const top = -height - margin;
-  byId("ring").setAttribute("viewBox", `-315 ${top} 630 ${bottom + margin - top}`);
+  byId("ring").setAttribute("viewBox", `-330 ${top} 660 ${bottom + margin - top}`);
 }
 
 /** Returns -1 if there is no partition. @param {Party} party @param {Picture} picture */
@@ -99,17 +105,19 @@ function partyShape(party, picture) {
 /** Returns the lines of a caption, on the outer side of the ring. @param {Party} party */
 function captionLines(party) {
   const lines = party.is_down ? ["down"] : party.caption.concat(party.notice ?? []);
-  const isAbove = positions[party.name][1] < -1;
+  const [x, y] = positions[party.name];
+  const isAbove = y < -1;
   const top = isAbove ? -PARTY_RADIUS - lines.length * LINE_HEIGHT + 3 : PARTY_RADIUS + 17;
   return lines.map((line, i) => {
     const kind = classes({ words: true, notice: line === party.notice });
     const text = line.length > MAX_CAPTION_CHARS ? `${line.slice(0, MAX_CAPTION_CHARS - 1)}…` : line;
-    return svg("text", { class: kind, y: top + i * LINE_HEIGHT }, text);
+    return svg("text", { class: kind, x: party.is_client ? 0 : 0.08 * x, y: top + i * LINE_HEIGHT }, text);
   });
 }
 
 /** @param {string} text @param {string} kind @param {number} x */
 function badge(text, kind, x) {
   const attributes = { class: `badge ${kind}`, transform: `translate(${x},-20)` };
-  return svg("g", attributes, svg("circle", { r: 13 }), svg("text", {}, text));
+  const square = svg("rect", { x: -12, y: -12, width: 24, height: 24, rx: 5 });
+  return svg("g", attributes, square, svg("text", {}, text));
 }

@@ -22,7 +22,7 @@ export function drawLogs(picture) {
     ));
   const logs = byId("logs");
   const heading = html("tr", { class: "indexes" }, html("th"), ...indexes);
-  logs.replaceChildren(html("table", { class: classes({ tight: servers.length > 5 }) }, heading, ...rows));
+  logs.replaceChildren(html("table", {}, heading, ...rows));
   if (length !== drawnLogLength) logs.scrollLeft = logs.scrollWidth;
   drawnLogLength = length;
 }
