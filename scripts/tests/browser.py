@@ -114,7 +114,8 @@ def lost_entry(page, root):
     subprocess.run(test, cwd=root, check=True)
     # Only a test that has followed all lines fails at this one.
     saved.write_text(saved.read_text() + "expect S0 applied a\n")
-    assert subprocess.run(test, cwd=root, check=False, capture_output=True).returncode != 0
+    failed = subprocess.run(test, cwd=root, check=False, capture_output=True, text=True)
+    assert failed.returncode != 0 and "lost.scenario --web" in failed.stdout + failed.stderr, failed
     with serve(page, root, "raft", saved, "--seed", "1"):
         page.expect(".current.failed", "expect S0 applied a")
     saved.unlink()
@@ -130,6 +131,29 @@ def keyboard(page, root):
         assert page.texts("#script li") == ["servers 4", "timeout S3", "deliver S3 to S0", "deliver S0 to S3"]
         page.choose("Back to the file")
         assert page.texts("#script li") == script
+
+
+def messages(page, root):
+    with serve(page, root, "raft"):
+        page.choose("New cluster…", "2", "S0", "Time out")
+        for action in ["Hold", "Copy"]:
+            page.click_on(".dot circle ~ text")
+            page.wait()
+            page.choose(action)
+        page.choose("Release", "Partition…", "S1", "Cut off")
+        assert page.texts("#script li")[2:] == ["hold S0 to S1", "copy 1", "release 1", "partition S1"]
+        assert "Deliver" not in page.texts("#messages button")
+
+        # An action during a pause ends the slow motion there.
+        page.choose("Heal")
+        page.type("flow 2s")
+        page.choose("‹ Back", "slow")
+        page.play_until("#messages .arrived", "RequestVote")
+        page.choose("S1", "Crash")
+        *_, flow, crash = page.texts("#script li")
+        assert flow.endswith("ms") and crash == "crash S1"
+        page.choose("Restore the replaced lines")
+        page.expect(".current", "flow 2s")
 
 
 def unfinished_code(page, root):
@@ -156,8 +180,10 @@ def paxos(page, _):
     with serve(page, KIT, "paxos"):
         page.choose("S0", "Propose a value")
         page.play_until("#S1", "decided a")
+        page.expect("#S0", "promised")
+        page.expect("#S0", "accepted a")
         page.choose("S2", "Crash", "S2")
-        assert "Restart" not in page.texts("#menu button")
+        assert page.texts("#menu button") == ["Cut off from the others"]
 
 
 def kvraft1(page, root):
@@ -186,7 +212,7 @@ def recording(page, root):
 
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
-    flows = {it.__name__: it for it in [lost_entry, keyboard, unfinished_code, paxos, kvraft1, recording]}
+    flows = {it.__name__: it for it in [lost_entry, keyboard, messages, unfinished_code, paxos, kvraft1, recording]}
     with contextlib.closing(Page()) as page:
         for name in sys.argv[2:] or flows:
             try:

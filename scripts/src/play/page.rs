@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::Scenario;
 use super::run::Run;
+use super::search::REFUSALS_COMMENT;
 
 /// The modules of both pages. Each comes after those that it imports.
 const SHARED_MODULES: [&str; 9] = [
@@ -35,7 +36,15 @@ pub(super) fn live(title: &str, source: &Scenario) -> String {
 
 /// Returns a page that contains its run, and needs no server.
 pub(super) fn recording(title: &str, source: &Scenario, run: &Run) -> String {
-    assemble(title, source, &run.json(1, false), &[include_str!("browser/recording.js")])
+    let mut source = source.clone();
+    // The report that `lab search` quotes may have source code and private values.
+    let header = source.lines.iter().position(|line| line.ends_with(REFUSALS_COMMENT));
+    for line in &mut source.lines[..header.unwrap_or(0)] {
+        if line.starts_with('#') {
+            line.clear();
+        }
+    }
+    assemble(title, &source, &run.json(1, false), &[include_str!("browser/recording.js")])
 }
 
 fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> String {

@@ -30,6 +30,9 @@ use crate::runner::stop::StopFlag;
 use crate::shared_options::Search;
 use crate::{cargo, files, root};
 
+/// The comment after `allow refusals`. It also marks a script whose first comments quote a report.
+pub(super) const REFUSALS_COMMENT: &str = "# correct code may be unable to follow the lines";
+
 /// Shrinking ends in a local minimum, so the search shrinks this many failures, and keeps the best.
 const MAX_FAILURES: usize = 3;
 
@@ -227,7 +230,7 @@ fn scenario_lines(found: &Repro) -> Vec<String> {
     }
     lines.push(format!("seed {}", found.seeds[0]));
     lines.push(format!("servers {}", found.script.servers));
-    lines.push(format!("{ALLOW_REFUSALS} # correct code may be unable to follow the lines"));
+    lines.push(format!("{ALLOW_REFUSALS} {REFUSALS_COMMENT}"));
     lines.extend(found.script.line_texts());
     lines
 }

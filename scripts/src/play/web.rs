@@ -32,12 +32,17 @@ enum Request {
     Save { lines: Vec<String>, seed: String, name: String, replace: bool },
     /// Compiles the lab again.
     Rebuild,
+    /// Returns the present lines of the file on the command line.
+    ReadFile,
 }
 
 struct Session<'a> {
     options: &'a Play,
-    /// The latest build that has succeeded, or the compiler's errors if none has.
-    player: Result<Player, String>,
+    /// The latest build that has succeeded.
+    player: Option<Player>,
+    /// Why the latest build has failed, if it has. Nothing is played then, because the picture
+    /// would show old code.
+    compile_errors: String,
     /// Whether the script continues a file that [may be old](scenario::may_be_old).
     may_be_old_format: bool,
     stop: StopFlag,
@@ -48,13 +53,17 @@ pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
     let port = options.port.unwrap_or(0);
     let server = Server::bind(port)
         .with_context(|| format!("cannot listen on port {port}; choose another with --port"))?;
-    let stop = StopFlag::on_signals()?;
-    let player = build(options, &stop)?;
-    if let Ok(player) = &player {
-        player.play_live(source, usize::MAX, &stop)?.check_syntax(source)?;
+    let mut session = Session {
+        options,
+        player: None,
+        compile_errors: String::new(),
+        may_be_old_format: source.may_be_old_format(),
+        stop: StopFlag::on_signals()?,
+    };
+    session.build()?;
+    if let Some(player) = &session.player {
+        player.play_live(source, usize::MAX, &session.stop)?.check_syntax(source)?;
     }
-    let mut session =
-        Session { options, player, may_be_old_format: source.may_be_old_format(), stop };
     let url = server.url()?;
     let posts = server.start(page::live(&options.lab, source));
     print(&format!("Open {url}\nCtrl-C stops the server.\n"))?;
@@ -72,40 +81,42 @@ pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
     Ok(())
 }
 
-/// Builds the lab. The inner error has the compiler's messages, which the page shows.
-fn build(options: &Play, stop: &StopFlag) -> Result<Result<Player, String>> {
-    let errors = player::compile_errors(&options.lab, stop)?;
-    if !errors.is_empty() {
-        printing::to_stderr(&errors);
-        return Ok(Err(errors));
-    }
-    let mut player = Player::build(&options.lab, options.seed)?;
-    player.is_at_prompt = true;
-    Ok(Ok(player))
-}
-
 impl Session<'_> {
     fn answer(&mut self, body: &[u8]) -> Result<String> {
         let request = serde_json::from_slice(body).context("the request is invalid")?;
         match (request, &self.player) {
-            (Request::Rebuild, _) => self.rebuild(),
-            (_, Err(errors)) => Ok(json!({ "compile_errors": errors }).to_string()),
-            (Request::Play { lines, from }, Ok(player)) => self.play(player, script(lines)?, from),
-            (Request::Save { lines, seed, name, replace }, Ok(player)) => {
+            (Request::Play { lines, from }, Some(player)) if self.compile_errors.is_empty() => {
+                self.play(player, script(lines)?, from)
+            }
+            (Request::Save { lines, seed, name, replace }, Some(player)) => {
                 let seed = seed.parse().context("the seed is invalid")?;
                 let source = script(lines)?.with_seed(seed, self.may_be_old_format);
                 save(player, &with_refusals_allowed(source)?, &name, replace)
             }
+            (Request::Play { .. } | Request::Save { .. }, _) => Ok(self.build_result()),
+            (Request::Rebuild, _) => self.build().map(|()| self.build_result()),
+            (Request::ReadFile, _) => {
+                // If the file is gone or was a pipe, the page keeps the lines that it has.
+                let file = self.options.file.as_deref().filter(|it| files::is_regular_file(it));
+                let source = file.and_then(|it| Scenario::read(it).ok());
+                Ok(json!({ "lines": source.map(|it| it.lines) }).to_string())
+            }
         }
     }
 
-    fn rebuild(&mut self) -> Result<String> {
-        let built = build(self.options, &self.stop)?;
-        let answer = json!({ "compile_errors": built.as_ref().err() }).to_string();
-        if built.is_ok() || self.player.is_err() {
-            self.player = built;
+    fn build(&mut self) -> Result<()> {
+        self.compile_errors = player::compile_errors(&self.options.lab, &self.stop)?;
+        printing::to_stderr(&self.compile_errors);
+        if self.compile_errors.is_empty() {
+            let mut player = Player::build(&self.options.lab, self.options.seed)?;
+            player.is_at_prompt = true;
+            self.player = Some(player);
         }
-        Ok(answer)
+        Ok(())
+    }
+
+    fn build_result(&self) -> String {
+        json!({ "compile_errors": self.compile_errors }).to_string()
     }
 
     fn play(&self, player: &Player, mut source: Scenario, from: usize) -> Result<String> {
@@ -136,9 +147,11 @@ fn script(lines: Vec<String>) -> Result<Scenario> {
 /// Adds `allow refusals`. Clicks depend on timing, so correct code may be unable to follow them
 /// after a change of its election timeout.
 fn with_refusals_allowed(mut source: Scenario) -> Result<Scenario> {
-    source.lines.retain(|line| !begins_with(line, ALLOW_REFUSALS));
     let servers = source.lines.iter().position(|line| begins_with(line, "servers"));
-    source.lines.insert(servers.context(scenario::EMPTY)? + 1, ALLOW_REFUSALS.to_owned());
+    let next = servers.context(scenario::EMPTY)? + 1;
+    if !source.lines.get(next).is_some_and(|line| begins_with(line, ALLOW_REFUSALS)) {
+        source.lines.insert(next, ALLOW_REFUSALS.to_owned());
+    }
     Ok(source)
 }
 

@@ -9,12 +9,18 @@ use std::process::{Child, Command, Stdio};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+/// A script of `lab search`, with a comment of the student.
+const FOUND_SCRIPT: &str = "# left: secret value
+servers 3 # a <b>caption
+allow refusals # correct code may be unable to follow the lines
+";
+
 fn fake_lab() -> TempDir {
     let folder = tempfile::tempdir().unwrap();
     for (name, text) in [
         ("Cargo.toml", "[package]\nname = \"raft\"\nedition = \"2024\"\n[workspace]\n"),
         ("tests/raft.rs", include_str!("web/player.rs")),
-        ("a.scenario", "servers 3 # a <b>caption\nshow\n"),
+        ("a.scenario", FOUND_SCRIPT),
     ] {
         let path = folder.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
@@ -132,13 +138,17 @@ fn a_click_gets_the_compile_errors_and_after_a_rebuild_its_frames() {
         assert!(errors.contains("cannot find value `missing`"), "{errors}");
     }
 
-    fs::write(&source, code).unwrap();
-    assert_eq!(server.ask(json!("rebuild")), json!({ "compile_errors": null }));
+    fs::write(&source, &code).unwrap();
+    assert_eq!(server.ask(json!("rebuild")), json!({ "compile_errors": "" }));
     let answer = server.ask(click("show"));
     let frame = json!({ "field": "secret field", "value": "</script><!--" });
     assert_eq!(answer["run"]["steps"], json!([{ "line": 2, "events": ["secret print 2", frame] }]));
     assert_eq!(answer["details"]["seed"], u64::MAX.to_string());
     assert_eq!(server.ask(click("typo"))["error"], "Line 2: not a command");
+
+    fs::write(&source, code + "}").unwrap();
+    server.ask(json!("rebuild"));
+    assert!(server.ask(click("show"))["compile_errors"].is_string(), "the old code has run");
 }
 
 #[test]
@@ -172,7 +182,9 @@ fn ctrl_c_ends_a_player_that_hangs() {
     let lab = fake_lab();
     let mut server = Server::start(lab.path());
     let _request = server.post(click("hang"));
+    let start = std::time::Instant::now();
     let player = loop {
+        assert!(start.elapsed().as_secs() < 300, "the player has not started");
         if let Ok(id) = fs::read_to_string(lab.path().join("pid")).unwrap_or_default().parse() {
             break id;
         }

@@ -4,8 +4,8 @@
 /** @import { Message, Party } from "./frames.js" */
 import { sharesLink } from "./messages.js";
 import { animateNextStep, enqueue } from "./playback.js";
-import { append } from "./session.js";
-import { commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
+import { append, endStepHere } from "./session.js";
+import { actionPicture, commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
 
 /** Runs a command after the current step. `$` stands for a new word. @param {string} command */
 export function perform(command) {
@@ -22,7 +22,8 @@ function newWord() {
 
 /** Returns whether a command can follow the picture on the screen. */
 function canAct() {
-  return state.steps.length > 0 && currentPicture() === endOf() && !endOf().stop && !state.isPlayingAhead;
+  const picture = currentPicture();
+  return picture === actionPicture() && !picture.stop && !state.isAnimating && !state.isPlayingAhead;
 }
 
 /** @param {string} label @param {string} command */
@@ -35,13 +36,13 @@ export function partyActions(party) {
   if (!canAct()) return [];
   const actions = party.actions.map(([label, command]) => action(label, command));
   if (wouldCut([party.name])) actions.push(action("Cut off from the others", `partition ${party.name}`));
-  if (endOf().partition.length > 0) actions.push(action("Heal the partition", "heal"));
+  if (currentPicture().partition.length > 0) actions.push(action("Heal the partition", "heal"));
   return actions;
 }
 
 /** Returns whether one of these parties can still reach one of the rest. @param {string[]} names */
 export function wouldCut(names) {
-  const { partition, parties } = endOf();
+  const { partition, parties } = actionPicture();
   const groups = partition.length > 0 ? partition : [parties.map((party) => party.name)];
   return groups.some((group) => {
     const inside = group.filter((name) => names.includes(name));
@@ -52,13 +53,24 @@ export function wouldCut(names) {
 /** @param {Message} message */
 export function messageActions(message) {
   if (!canAct()) return [];
-  // A link is easier to read than a number, and more likely to fit after a change of the code.
-  const isAlone = endOf().waiting.filter((other) => sharesLink(message, other)).length === 1;
-  const which = isAlone && !message.is_held ? `${message.from} to ${message.to}` : message.number;
   const labels = [];
   if (!message.is_blocked) labels.push(message.is_held ? "Release" : "Deliver");
   labels.push("Drop");
   if (!message.is_reply) labels.push("Copy");
   if (!message.is_held) labels.push("Hold");
-  return labels.map((label) => action(label, `${label.toLowerCase()} ${which}`));
+  return labels.map((label) => ({ label, run: () => enqueue(() => actOn(message.id, label.toLowerCase())) }));
+}
+
+/** @param {number} id @param {string} verb */
+async function actOn(id, verb) {
+  // A message gets its number only at the end of a line.
+  await endStepHere();
+  const { waiting } = endOf();
+  const message = waiting.find((it) => it.id === id);
+  if (!message) throw new Error("This message no longer waits.");
+  // A link is easier to read than a number, and more likely to fit after a change of the code.
+  const isAlone = waiting.filter((other) => sharesLink(message, other)).length === 1;
+  const which = isAlone && !message.is_held ? `${message.from} to ${message.to}` : message.number;
+  await append(`${verb} ${which}`);
+  await animateNextStep();
 }

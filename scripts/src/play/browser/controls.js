@@ -5,8 +5,8 @@
 import { button, byId, html, restoreFocus } from "./dom.js";
 import { contentsOf, titleOf } from "./messages.js";
 import { animateNextStep, enqueue, togglePlay } from "./playback.js";
-import { START, currentPicture, endOf, hooks, state } from "./state.js";
-import { showPicture, showStep } from "./view.js";
+import { START, actionPicture, currentPicture, hooks, state } from "./state.js";
+import { showActionPicture, showPicture, showStep } from "./view.js";
 
 /** A presenter's remote control sends PageUp and PageDown. @type {Record<string, () => void>} */
 const KEYS = {
@@ -33,8 +33,8 @@ function goForward() {
 /** @param {string} name */
 function openParty(name) {
   state.selected = name;
-  showStep(state.stepIndex);
-  const party = endOf().parties.find((it) => it.name === name);
+  showActionPicture();
+  const party = currentPicture().parties.find((it) => it.name === name);
   if (!party) return;
   byId(name).focus();
   const box = byId(name).children[0].getBoundingClientRect();
@@ -43,7 +43,7 @@ function openParty(name) {
 
 /** @param {number} id @param {DOMRect} box */
 function openMessage(id, box) {
-  if (endOf().waiting.some((it) => it.id === id)) showStep(state.stepIndex);
+  if (actionPicture().waiting.some((it) => it.id === id)) showActionPicture();
   const waiting = currentPicture().waiting.find((it) => it.id === id);
   const ended = state.steps[state.stepIndex].pictures.flatMap((it) => [...it.arrived, ...it.lost]);
   const message = waiting ?? ended.find((it) => it.id === id);
@@ -118,6 +118,9 @@ function onKeyDown(event) {
 function hasOwnMeaning(key, target) {
   if (target.matches("button, select") && key === " ") return true;
   if (target.matches("#logs") && key.startsWith("Arrow")) return target.scrollWidth > target.clientWidth;
+  if (target.matches("pre, ul, ol, #fields") && /^(Page|Home|End| )/.test(key)) {
+    return target.scrollHeight > target.clientHeight;
+  }
   return Boolean(target.closest("input, dialog"));
 }
 

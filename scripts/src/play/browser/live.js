@@ -2,23 +2,26 @@
 // Starts the page of `--web`, and handles its buttons and dialogs.
 
 import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
-import { byId, control, html } from "./dom.js";
+import { button, byId, control, html } from "./dom.js";
 import { animateNextStep, enqueue } from "./playback.js";
-import { append, ask, load, playSlowMotion, rebuild, resume, session, store } from "./session.js";
-import { START, commandOf, currentPicture, endOf, hasNextStep, hooks, linesFromFile, state } from "./state.js";
+import { append, ask, load, playSlowMotion, readFile, rebuild, resume, session, store } from "./session.js";
+import { START, actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, isFile, isFlow, linesFromFile, state } from "./state.js";
 import { say, showStep } from "./view.js";
 
+const MAX_SERVERS = 9;
+
+const newDialog = /** @type {HTMLDialogElement} */ (byId("new-dialog"));
 const saveDialog = /** @type {HTMLDialogElement} */ (byId("save-dialog"));
 const partitionDialog = /** @type {HTMLDialogElement} */ (byId("partition-dialog"));
 
 function hint() {
-  if (state.isPlayingAhead) {
+  if (state.isAnimating && isFlow()) {
     return "Slow motion: all clocks run. Click a server or a message to pause and act on it.";
   }
   if (hasNextStep()) {
     return "Next goes forward in the script. An action here replaces its later lines.";
   }
-  if (currentPicture().waiting.length > 0) {
+  if (actionPicture().waiting.some((message) => !message.is_held && !message.is_blocked)) {
     return "Messages wait for you. Deliver or drop them, click a server, or press Play to let time run.";
   }
   return "These servers run your code, and their clocks stand still. Click one, or press Play to let time run.";
@@ -26,8 +29,7 @@ function hint() {
 
 function updateControls() {
   const { partition, stop, parties } = currentPicture();
-  // A click during an animation applies to the end of its step.
-  const waiting = state.isPlayingAhead || endOf().stop ? [] : endOf().waiting;
+  const waiting = state.isPlayingAhead || actionPicture().stop ? [] : actionPicture().waiting;
   const movable = waiting.filter((message) => !message.is_held);
   const hasStopped = Boolean(stop) || parties.length === 0;
   control("deliver-all").disabled = movable.every((message) => message.is_blocked);
@@ -36,19 +38,26 @@ function updateControls() {
   control("partition").disabled = hasStopped || parties.length === Math.max(1, partition.length);
   control("save").disabled = state.steps.length === 0;
   byId("heal").hidden = partition.length === 0;
-  byId("to-file").hidden = START.lines.length === 0 || state.lines.join("\n") === START.lines.join("\n");
-  byId("restore").hidden = ["", START.lines.join("\n")].includes(session.replaced.join("\n"));
+  byId("to-file").hidden = START.lines.length === 0 || isFile(state.lines);
+  byId("restore").hidden = session.replaced.length === 0;
   byId("seed").textContent = session.details.seed && `seed ${session.details.seed}`;
   byId("report").textContent = session.compileErrors || (stop ? session.details.report : "");
   byId("report").className = session.compileErrors || !stop?.is_refusal ? "failure" : "note";
-  store();
+  if (!state.isAnimating || state.pictureIndex === 0) store();
 }
 
 /** Loads the file again, at the last step that the script shares with it. */
 async function returnToFile() {
+  const lines = await readFile();
   const shared = linesFromFile();
-  await load(START.lines);
+  await load(lines);
   showStep(state.steps.filter((step) => step.line <= shared).length - 1);
+}
+
+/** @param {number} size */
+function beginCluster(size) {
+  newDialog.close();
+  enqueue(() => load([`servers ${size}`]));
 }
 
 function openPartitionDialog() {
@@ -84,7 +93,8 @@ async function save(replace) {
 /** A line with an error stays in the input, so that the user can correct it. @param {string} line */
 async function runTyped(line) {
   if (!commandOf(line)) return;
-  await append(line);
+  if (/^\s*seed\s/i.test(line)) throw new Error("For a different seed, start `lab play` with --seed.");
+  await (/^\s*servers\s/i.test(line) ? load([line]) : append(line));
   if (control("command").value === line) control("command").value = "";
   await animateNextStep();
 }
@@ -99,7 +109,12 @@ byId("rebuild").onclick = () => enqueue(rebuild);
 byId("to-file").onclick = () => enqueue(returnToFile);
 byId("restore").onclick = () => enqueue(() => load(session.replaced, Infinity));
 byId("prompt").onsubmit = () => enqueue(() => runTyped(control("command").value));
-byId("new").onsubmit = () => enqueue(() => load([`servers ${control("size").value}`]));
+
+byId("new").onclick = () => enqueue(() => newDialog.showModal());
+byId("cancel-new").onclick = () => newDialog.close();
+for (let size = 1; size <= MAX_SERVERS; size++) {
+  byId("sizes").append(button({ label: `${size}`, run: () => beginCluster(size) }));
+}
 
 byId("partition").onclick = () => enqueue(openPartitionDialog);
 byId("cancel-partition").onclick = () => partitionDialog.close();

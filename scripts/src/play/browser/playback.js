@@ -4,7 +4,7 @@
 /** @import { Picture } from "./frames.js" */
 import { byId, control } from "./dom.js";
 import { contentsOf, drawDots, titleOf } from "./messages.js";
-import { commandOf, currentPicture, endOf, hasNextStep, hooks, state } from "./state.js";
+import { currentPicture, endOf, hasNextStep, hooks, isFlow, state } from "./state.js";
 import { say, selectStep, showPicture, showStep } from "./view.js";
 
 const DELIVERY_MS = 450;
@@ -50,22 +50,25 @@ async function tween(ms, draw) {
 /** Shows the pictures of the current step from an index on. @param {number} first */
 async function animate(first) {
   const { pictures } = state.steps[state.stepIndex];
-  const isFlow = /^flow\s/i.test(commandOf());
   const mayMove = !matchMedia("(prefers-reduced-motion)").matches;
   const seen = new Set();
-  for (let i = first; i < pictures.length; i++) {
+  state.isAnimating = true;
+  let i = first;
+  while (i < pictures.length) {
     const before = pictures[i - 1] ?? { ...endOf(state.stepIndex - 1), ms: 0 };
     const after = pictures[i];
-    const duration = isFlow ? flowDuration(before, after) : deliveryDuration(after, seen);
+    const duration = isFlow() ? flowDuration(before, after) : deliveryDuration(after, seen);
     state.ms = before.ms;
     if (duration > 0 && i > 0) showPicture(i - 1);
     await tween(duration, (t) => {
       state.ms = before.ms + (after.ms - before.ms) * t;
       if (mayMove) drawDots(before, after, t);
     });
-    if (isInterrupted()) return showPicture(Math.max(0, i - 1));
+    if (isInterrupted()) break;
+    i++;
   }
-  showPicture(pictures.length - 1);
+  state.isAnimating = false;
+  showPicture(Math.max(0, i - 1));
 }
 
 /** @param {Picture} before @param {Picture} after */

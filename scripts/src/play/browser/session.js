@@ -5,7 +5,7 @@
 import { byId, html } from "./dom.js";
 import { stepsOf } from "./frames.js";
 import { animateNextStep, isInterrupted } from "./playback.js";
-import { commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
+import { START, actionPicture, commandOf, currentPicture, endOf, isFile, lineOf, state } from "./state.js";
 import { say, showPicture, showStep } from "./view.js";
 
 /** @typedef {{seed: string, report: string, commands: string[][], build: string}} Details */
@@ -18,6 +18,8 @@ const CLOCK_STEP_MS = 5;
 
 /** After this time the page says that it waits for the server. */
 const PATIENCE_MS = 1500;
+
+const STORAGE_KEY = "lab play";
 
 export const session = {
   /** @type {Details} */
@@ -53,9 +55,11 @@ function replay(lines, from) {
 /** @param {string[]} lines @param {Details} details */
 function adopt(lines, details) {
   const losesLines = state.lines.some((line, i) => commandOf(line) && line !== lines[i]);
-  if (losesLines && !state.isPlayingAhead) session.replaced = state.lines;
+  if (lines === session.replaced) session.replaced = [];
+  if (losesLines && !state.isPlayingAhead && !isFile(state.lines)) session.replaced = state.lines;
   state.lines = lines;
   session.details = details;
+  session.compileErrors = "";
 }
 
 /** Plays a whole script, and shows a step or else its failure. @param {string[]} lines */
@@ -72,21 +76,32 @@ async function continueWith(stepIndex, command) {
   const lines = [...state.lines.slice(0, lineOf(stepIndex)), command];
   const { run, details } = await replay(lines, lines.length);
   // For example, `cargo test` in a terminal has replaced the binary. The old pictures are wrong now.
-  if (details.build !== session.details.build || run.steps.length === 0) {
+  if (details.build !== session.details.build || (run.has_failed && run.steps.length === 0)) {
     await load(state.lines, state.stepIndex);
     throw new Error("Your code has changed, so the script was replayed. Repeat your last action.");
   }
   const [step] = stepsOf(run, endOf(stepIndex));
+  if (!step) throw new Error(`\`${command}\` has no effect here.`);
   const stop = step.pictures.at(-1)?.stop;
   if (stop?.is_refusal) throw new Error(`\`${command}\` is undone: ${stop.headline}`);
   adopt(lines, details);
   state.steps.splice(stepIndex + 1, Infinity, step);
 }
 
+/** Shortens a paused `flow` to what is shown. Any other step runs to its end. */
+export async function endStepHere() {
+  const picture = actionPicture();
+  if (picture !== endOf()) {
+    if (picture.ms === 0) return showStep(state.stepIndex - 1);
+    await continueWith(state.stepIndex - 1, `flow ${picture.ms}ms`);
+  }
+  showStep(state.stepIndex);
+}
+
 /** Adds a command after the current step, without showing it. @param {string} command */
 export async function append(command) {
   state.selected = "";
-  showStep(state.stepIndex);
+  await endStepHere();
   if (endOf().stop) throw new Error("The run has stopped here. Go back, or change your code and rebuild.");
   await continueWith(state.stepIndex, command);
 }
@@ -109,25 +124,36 @@ export async function playSlowMotion() {
   }
 }
 
+/** Returns the lines that the file has now. */
+export async function readFile() {
+  START.lines = (await ask("read_file")).lines ?? START.lines;
+  return START.lines;
+}
+
 export async function rebuild() {
   session.compileErrors = "";
   showPicture();
   say("Building…");
   await ask("rebuild");
-  await load(state.lines, state.stepIndex);
+  await load(isFile(state.lines) ? await readFile() : state.lines, state.stepIndex);
   if (!endOf().stop) say("Rebuilt and replayed. All lines pass.");
 }
 
-/** Keeps the script for a reload of this tab. */
+/** Keeps the script for a reload of this tab, and for a new tab with the same address. */
 export function store() {
-  const stored = { lines: state.lines, stepIndex: state.stepIndex, replaced: session.replaced };
-  sessionStorage.setItem(location.pathname, JSON.stringify(stored));
+  const lines = isFile(state.lines) ? null : state.lines;
+  const stored = { lines, stepIndex: state.stepIndex, replaced: session.replaced };
+  for (const storage of [sessionStorage, localStorage]) {
+    storage.setItem(STORAGE_KEY, JSON.stringify({ [location.pathname]: stored }));
+  }
 }
 
 /** Loads the script from before a reload, or else the file, or else a new one. */
 export async function resume() {
-  const stored = JSON.parse(sessionStorage.getItem(location.pathname) ?? "{}");
-  state.lines = stored.lines ?? (state.lines.length > 0 ? state.lines : ["servers 3"]);
+  const json = sessionStorage.getItem(STORAGE_KEY) ?? localStorage.getItem(STORAGE_KEY) ?? "{}";
+  const stored = JSON.parse(json)[location.pathname] ?? {};
+  const file = await readFile();
+  state.lines = stored.lines ?? (file.length > 0 ? file : ["servers 3"]);
   session.replaced = stored.replaced ?? [];
   showStep(0);
   await load(state.lines, stored.stepIndex);

@@ -20,6 +20,7 @@ export const state = {
   pictureIndex: 0,
   /** How long the clocks have run in this step. It also advances between two pictures. */
   ms: 0,
+  isAnimating: false,
   /** Whether the last step is slow motion that the server has played ahead. */
   isPlayingAhead: false,
   /** The name of the party whose fields are shown in full. */
@@ -58,6 +59,20 @@ export function hasNextStep() {
 /** Returns a line without its comment. */
 export function commandOf(line = state.lines[lineOf() - 1] ?? "") {
   return line.split("#")[0].trim();
+}
+
+export function isFlow() {
+  return /^flow\s/i.test(commandOf());
+}
+
+/** Returns the picture that an action would follow. Only `flow` can end early for an action. */
+export function actionPicture() {
+  return isFlow() ? currentPicture() : endOf();
+}
+
+/** @param {string[]} lines */
+export function isFile(lines) {
+  return lines.join("\n") === START.lines.join("\n");
 }
 
 /** Returns how many lines at the start of the script are those of the file. */

@@ -4,7 +4,7 @@
 import { byId, classes, control, html, restoreFocus } from "./dom.js";
 import { drawDots, listMessages } from "./messages.js";
 import { drawRing } from "./ring.js";
-import { commandOf, currentPicture, endOf, hasNextStep, hooks, lineOf, linesFromFile, state } from "./state.js";
+import { actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, lineOf, linesFromFile, state } from "./state.js";
 import { drawFields, drawLogs } from "./tables.js";
 
 const MAX_OUTPUT_LINES = 300;
@@ -15,12 +15,18 @@ export function showStep(stepIndex) {
   showPicture((state.steps[state.stepIndex]?.pictures.length ?? 1) - 1);
 }
 
+/** Finishes an interrupted step, unless an action can follow its current picture. */
+export function showActionPicture() {
+  showPicture(state.steps[state.stepIndex]?.pictures.indexOf(actionPicture()));
+}
+
 /** Makes a step the current one, and leaves the old picture. @param {number} stepIndex */
 export function selectStep(stepIndex) {
   state.stepIndex = stepIndex;
   control("back").disabled = stepIndex === 0;
   control("next").disabled = !hasNextStep();
   byId("position").textContent = `${stepIndex + 1}/${state.steps.length}  ${commandOf()}`;
+  byId("items-legend").hidden = !endOf().parties.some((party) => party.leads);
   drawScript();
 }
 
@@ -70,6 +76,7 @@ function commentOf(number) {
     const comment = /#+(.*)/.exec(line)?.[1].trim();
     if (i + 1 < number && commandOf(line)) {
       followsCommand = true;
+      if (comment) comments = [];
     } else if (comment) {
       if (followsCommand) comments = [];
       comments.push(comment);
