@@ -4,7 +4,7 @@
 //! history, and going back needs no request.
 
 use std::io::IsTerminal;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail, ensure};
 use printing::escaped_name;
@@ -19,7 +19,7 @@ use super::player::{self, Player};
 use super::{MAX_FILE_BYTES, Scenario, begins_with, page, print};
 use crate::runner::stop::StopFlag;
 use crate::shared_options::Play;
-use crate::{files, platform};
+use crate::{files, platform, root};
 
 const MAX_NAME_BYTES: usize = 100;
 
@@ -81,6 +81,17 @@ pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
     Ok(())
 }
 
+/// Finds a file in the current folder, or else from the top of the workspace, as reports name it.
+pub(super) fn locate(file: &Path) -> PathBuf {
+    if !file.exists()
+        && let Ok(root) = root::find()
+        && root.folder.join(file).exists()
+    {
+        return root.folder.join(file);
+    }
+    file.to_owned()
+}
+
 impl Session<'_> {
     fn answer(&mut self, body: &[u8]) -> Result<String> {
         let request = serde_json::from_slice(body).context("the request is invalid")?;
@@ -97,8 +108,13 @@ impl Session<'_> {
             (Request::Rebuild, _) => self.build().map(|()| self.build_result()),
             (Request::ReadFile, _) => {
                 // If the file is gone or was a pipe, the page keeps the lines that it has.
-                let file = self.options.file.as_deref().filter(|it| files::is_regular_file(it));
-                let source = file.and_then(|it| Scenario::read(it).ok());
+                let file = self
+                    .options
+                    .file
+                    .as_deref()
+                    .map(locate)
+                    .filter(|it| files::is_regular_file(it));
+                let source = file.and_then(|it| Scenario::read(&it).ok());
                 Ok(json!({ "lines": source.map(|it| it.lines) }).to_string())
             }
         }
