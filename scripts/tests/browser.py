@@ -91,6 +91,7 @@ def lost_entry(page, root):
     with serve(page, root, "raft") as url:
         page.choose("S0", "Time out", "Deliver all", "Deliver all")
         page.expect(".leads", "S0")
+        page.expect("#caption", "S0 now leads")
         page.choose("S0", "Cut off from the others", "S0", "Start a command", "Drop all")
         page.choose("S1", "Time out", "Deliver all", "Deliver all", "S1", "Start a command", "Heal")
         assert page.texts(log_of_s0) == ["1 a"]
@@ -192,7 +193,7 @@ def kvraft1(page, root):
         page.choose("C0", "Put with version 0")
         page.type("send C0 to S0")
         page.type("replicate S0 to S1 S2")
-        page.click_on("button[title^='Drop S0 → C0']")
+        page.click_on("button[aria-label^='Drop S0 → C0']")
         page.wait()
         page.play_until("#C0", "Maybe")
 

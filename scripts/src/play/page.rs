@@ -23,7 +23,8 @@ const SHARED_MODULES: [&str; 9] = [
     include_str!("browser/controls.js"),
 ];
 
-const LIVE_MODULES: [&str; 3] = [
+const LIVE_MODULES: [&str; 4] = [
+    include_str!("browser/hints.js"),
     include_str!("browser/session.js"),
     include_str!("browser/actions.js"),
     include_str!("browser/live.js"),

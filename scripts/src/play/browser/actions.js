@@ -7,6 +7,12 @@ import { animateNextStep, enqueue } from "./playback.js";
 import { append, endStepHere } from "./session.js";
 import { actionPicture, commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
 
+/** @type {Record<string, string>} */
+const MESSAGE_HELP = {
+  Copy: "Add a duplicate, so that the request can arrive twice",
+  Hold: "Delay it: Play and Deliver all leave it alone until you release it",
+};
+
 /** Runs a command after the current step. `$` stands for a new word. @param {string} command */
 export function perform(command) {
   enqueue(async () => {
@@ -58,7 +64,11 @@ export function messageActions(message) {
   labels.push("Drop");
   if (!message.is_reply) labels.push("Copy");
   if (!message.is_held) labels.push("Hold");
-  return labels.map((label) => ({ label, run: () => enqueue(() => actOn(message.id, label.toLowerCase())) }));
+  return labels.map((label) => ({
+    label,
+    help: MESSAGE_HELP[label],
+    run: () => enqueue(() => actOn(message.id, label.toLowerCase())),
+  }));
 }
 
 /** @param {number} id @param {string} verb */

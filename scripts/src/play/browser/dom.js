@@ -3,7 +3,7 @@
 
 /** @typedef {Node | string | false | null} Child */
 /** @typedef {Record<string, string | number>} Attributes */
-/** @typedef {{label: string, run: () => void}} Action */
+/** @typedef {{label: string, help?: string, run: () => void}} Action */
 
 /** @param {string} id */
 export function byId(id) {
@@ -43,7 +43,7 @@ export function classes(flags) {
 
 /** @param {Action} action @param {Attributes} attributes */
 export function button(action, attributes = {}) {
-  const element = html("button", attributes, action.label);
+  const element = html("button", { title: action.help ?? "", ...attributes }, action.label);
   element.onclick = action.run;
   return element;
 }

@@ -3,9 +3,10 @@
 
 import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
 import { button, byId, control, html } from "./dom.js";
+import { hint } from "./hints.js";
 import { animateNextStep, enqueue } from "./playback.js";
 import { append, ask, load, playSlowMotion, readFile, rebuild, resume, session, store } from "./session.js";
-import { START, actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, isFile, isFlow, linesFromFile, state } from "./state.js";
+import { START, actionPicture, commandOf, currentPicture, endOf, hooks, isFile, linesFromFile, state } from "./state.js";
 import { say, showStep } from "./view.js";
 
 const MAX_SERVERS = 9;
@@ -13,19 +14,6 @@ const MAX_SERVERS = 9;
 const newDialog = /** @type {HTMLDialogElement} */ (byId("new-dialog"));
 const saveDialog = /** @type {HTMLDialogElement} */ (byId("save-dialog"));
 const partitionDialog = /** @type {HTMLDialogElement} */ (byId("partition-dialog"));
-
-function hint() {
-  if (state.isAnimating && isFlow()) {
-    return "Slow motion: all clocks run. Click a server or a message to pause and act on it.";
-  }
-  if (hasNextStep()) {
-    return "Next goes forward in the script. An action here replaces its later lines.";
-  }
-  if (actionPicture().waiting.some((message) => !message.is_held && !message.is_blocked)) {
-    return "Messages wait for you. Deliver or drop them, click a server, or press Play to let time run.";
-  }
-  return "These servers run your code, and their clocks stand still. Click one, or press Play to let time run.";
-}
 
 function updateControls() {
   const { partition, stop, parties } = currentPicture();
@@ -37,6 +25,7 @@ function updateControls() {
   for (const id of ["play", "run", "heal"]) control(id).disabled = hasStopped;
   control("partition").disabled = hasStopped || parties.length === Math.max(1, partition.length);
   control("save").disabled = state.steps.length === 0;
+  byId("stopped").hidden = !stop;
   byId("heal").hidden = partition.length === 0;
   byId("to-file").hidden = START.lines.length === 0 || isFile(state.lines);
   byId("restore").hidden = session.replaced.length === 0;

@@ -129,7 +129,7 @@ export function listMessages(pictures) {
   const rows = [];
   for (const [i, message] of waiting.slice(0, MAX_DRAWN).entries()) {
     const buttons = hooks.messageActions(message).map((action) =>
-      button(action, { id: `${action.label}-${i}`, title: `${action.label} ${titleOf(message)}` }));
+      button(action, { id: `${action.label}-${i}`, "aria-label": `${action.label} ${titleOf(message)}` }));
     const status = classes({ held: message.is_held, blocked: message.is_blocked });
     rows.push(messageRow(message, status, buttons));
   }

@@ -26,7 +26,6 @@ export function selectStep(stepIndex) {
   control("back").disabled = stepIndex === 0;
   control("next").disabled = !hasNextStep();
   byId("position").textContent = `${stepIndex + 1}/${state.steps.length}  ${commandOf()}`;
-  byId("items-legend").hidden = !endOf().parties.some((party) => party.leads);
   drawScript();
 }
 

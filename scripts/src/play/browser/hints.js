@@ -1,0 +1,44 @@
+// @ts-check
+// Writes the caption of a step without a comment: what has happened, and what the user can do next.
+
+/** @import { Party } from "./frames.js" */
+import { actionPicture, currentPicture, endOf, hasNextStep, isFlow, state } from "./state.js";
+
+export function hint() {
+  const sentences = [];
+  for (const [i, before] of endOf(state.stepIndex - 1).parties.entries()) {
+    sentences.push(...changesOf(before, currentPicture().parties[i]));
+  }
+  return [...sentences, advice()].join(" ");
+}
+
+/** @param {Party} before @param {Party} after */
+function changesOf(before, after) {
+  // With a notice such as "view is locked", a part of the state is unknown.
+  if (after.is_down || after.notice !== before.notice) return [];
+  const changes = [];
+  if (after.leads !== before.leads) {
+    changes.push(`${after.name} ${after.leads ? "now leads" : "no longer leads"}.`);
+  }
+  const lost = before.log.findIndex(({ epoch }, i) =>
+    epoch !== null && after.log[i]?.epoch !== epoch && after.log[i]?.status !== "snapshot");
+  if (lost >= 0) changes.push(`${after.name} has lost “${before.log[lost].text}” at index ${lost + 1}.`);
+  return changes;
+}
+
+function advice() {
+  if (state.isAnimating && isFlow()) {
+    return "Slow motion: all clocks run. Click a server or a message to pause and act on it.";
+  }
+  if (hasNextStep()) {
+    return "Next goes forward in the script. An action here replaces its later lines.";
+  }
+  if (actionPicture().waiting.some((message) => !message.is_held && !message.is_blocked)) {
+    return "Messages wait for you. Deliver or drop them, click a server, or press Play to let time run.";
+  }
+  if (state.stepIndex > 0) {
+    return "The clocks stand still, so a server may be waiting to send. Click it, or press Run 100 ms or Play.";
+  }
+  return "These servers run your code. Click one, or press Play to let time run. To find bugs, try crashes, " +
+    "partitions and late messages: the run stops when a check of the tester fails.";
+}
