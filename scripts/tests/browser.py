@@ -128,7 +128,7 @@ def keyboard(page, root):
         page.expect("#caption", "A split vote")
         script = page.texts("#script li")
         page.keys("Right", "Left", "3", "Enter")
-        page.keys(tab, tab, tab, tab, "Enter", "Enter")
+        page.keys(*[tab] * 5, "Enter", "Enter")
         assert page.texts("#script li") == ["servers 4", "timeout S3", "deliver S3 to S0", "deliver S0 to S3"]
         page.choose("Back to the file")
         assert page.texts("#script li") == script

@@ -48,6 +48,11 @@ pub(super) fn recording(title: &str, source: &Scenario, run: &Run) -> String {
     assemble(title, &source, &run.json(1, false), &[include_str!("browser/recording.js")])
 }
 
+/// Returns false for a line with an import, or with a comment, which would only enlarge recordings.
+fn is_needed(line: &str) -> bool {
+    !["import ", "//", "/**", "*"].iter().any(|start| line.trim_start().starts_with(start))
+}
+
 fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> String {
     let start = format!(
         r#"{{"title":{},"lines":{},"latency_ms":{LATENCY_MS},"run":{run}}}"#,
@@ -55,7 +60,7 @@ fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> 
         json!(source.lines)
     );
     let modules = SHARED_MODULES.concat() + &own_modules.concat();
-    let code = Vec::from_iter(modules.lines().filter(|line| !line.starts_with("import ")));
+    let code = Vec::from_iter(modules.lines().filter(|line| is_needed(line)));
     format!(
         "{}<style>\n{}</style>\n<script id=\"start\" type=\"application/json\">{}</script>\n\
          <script type=\"module\">\n{}\n</script>\n",
