@@ -120,7 +120,7 @@ pub(crate) fn explain(
     let others = names::select(&[format!("{package}:everything")], years, all).unwrap_or_default();
     let record = |run, scope| RecordedRun::record(run, &options.output, scope, end);
     // A run from systematic fault injection has only the faults that it needs: skip shrinking.
-    let is_systematic = original.spec.injected_faults.is_some();
+    let is_systematic = original.spec.has_injected_fault();
     let scope = if is_systematic { BundleScope::Full } else { BundleScope::Summary };
     let first = RecordedRun::record(original.clone(), &options.output, scope, end_of_first)?;
     let Some(mut recorded) = first else {

@@ -18,7 +18,7 @@ fn shared_keys_X() {
     tester::test("Test: shared keys, late requests", |ctx| {
         ctx.checks_rules("kvsrv:5,4,11");
         let h = harness(ctx, reference(), Net::Unreliable);
-        if labrt::rng().chance(1, 2) {
+        if ctx.each_of(&[true, false]) {
             // All messages take equally long, so messages that are sent together arrive
             // together.
             let round_trip = Duration::from_millis(1);

@@ -26,7 +26,7 @@ pub(super) struct RunSpec<'a> {
     reseed_points: Vec<(Duration, u64)>,
     /// The indexes of the faults that a randomized fault test skips.
     skipped_faults: Vec<u64>,
-    /// The faults from systematic fault injection, as edits.
+    /// The faults from systematic fault injection, or the test's case, as edits.
     pub(super) injected_faults: Option<String>,
     /// Whether the network loses no messages.
     is_lossless: bool,
@@ -72,6 +72,11 @@ impl<'a> RunSpec<'a> {
     /// Returns the spec of the one run of systematic fault injection that has these faults.
     pub(super) fn with_faults(&self, injected_faults: Option<String>) -> Self {
         RunSpec { injected_faults, ..self.clone() }
+    }
+
+    pub(super) fn has_injected_fault(&self) -> bool {
+        let edits = self.injected_faults.as_deref().unwrap_or_default();
+        edits.split(',').any(|edit| edit.starts_with("fault:"))
     }
 
     /// Returns a spec whose run is identical until `at`, and is then reseeded.

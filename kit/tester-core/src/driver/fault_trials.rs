@@ -1,4 +1,5 @@
-//! Reruns a passing test with injected faults: single ones, then duplicated requests, then pairs.
+//! Reruns a passing test with its other cases, and with injected faults: single ones, then
+//! duplicated requests, then pairs.
 
 use labrt::{Clock, Generator};
 
@@ -14,7 +15,7 @@ const PAIR_BUDGET_DIVISOR: u64 = 5;
 /// The minimum for each first fault, because listing its second faults costs a run.
 const MIN_PAIRS_PER_FAULT: u64 = 8;
 
-/// Injects faults after a seed's first run has passed. `run` executes one trial.
+/// Makes the other runs of a seed whose first run has passed. `run_trial` executes one trial.
 ///
 /// Adds the cost and coverage of all trials to `baseline`. Returns a summary line, if the test uses
 /// systematic fault injection.
@@ -24,10 +25,15 @@ const MIN_PAIRS_PER_FAULT: u64 = 8;
 /// The outcome of the first run that fails.
 pub(crate) fn run_trials(
     baseline: &mut Outcome,
-    run_trial: impl FnMut(Trial) -> Outcome,
+    mut run_trial: impl FnMut(Trial) -> Outcome,
 ) -> Result<Option<String>, Box<Outcome>> {
     if !baseline.trial.injected_all_faults() {
         return Ok(Some("this run has no injection point for a fault of LAB_EDITS".to_owned()));
+    }
+    if baseline.options.config.clock == Clock::Virtual && baseline.trial.collects_candidates {
+        for case in 1..baseline.trial.case_count() {
+            run_and_merge(baseline, &mut run_trial, Trial { case, ..Trial::default() })?;
+        }
     }
     let Some(runs) = baseline.trial.run_budget else { return Ok(None) };
     if baseline.options.config.clock == Clock::Real {
@@ -38,6 +44,24 @@ pub(crate) fn run_trials(
     }
     let rng = Generator::from_seed(baseline.options.config.seed);
     FaultSearch { baseline, run_trial, rng, runs_left: runs }.run_all().map(Some)
+}
+
+/// Runs a trial. If it passes, adds its cost, warnings and coverage to `baseline`.
+fn run_and_merge(
+    baseline: &mut Outcome,
+    run_trial: &mut impl FnMut(Trial) -> Outcome,
+    trial: Trial,
+) -> Result<Trial, Box<Outcome>> {
+    let has_leaked = baseline.warnings.iter().any(|it| it.subject == Warning::LEAK_SUBJECT);
+    let outcome = run_trial(Trial { has_leaked, ..trial });
+    if outcome.failure().is_some() {
+        return Err(Box::new(outcome));
+    }
+    baseline.run.stats.cpu += outcome.run.stats.cpu;
+    warnings::merge(&mut baseline.warnings, &outcome.warnings);
+    baseline.inconclusive_checks += outcome.inconclusive_checks;
+    crate::faults::coverage::merge(&mut baseline.coverage, &outcome.coverage);
+    Ok(outcome.trial)
 }
 
 struct FaultSearch<'a, R> {
@@ -115,18 +139,8 @@ impl<R: FnMut(Trial) -> Outcome> FaultSearch<'_, R> {
         collects_candidates: bool,
     ) -> Result<Trial, Box<Outcome>> {
         self.runs_left -= 1;
-        let has_leaked =
-            self.baseline.warnings.iter().any(|it| it.subject == Warning::LEAK_SUBJECT);
-        let outcome =
-            (self.run_trial)(Trial { faults, collects_candidates, has_leaked, ..Trial::default() });
-        if outcome.failure().is_some() {
-            return Err(Box::new(outcome));
-        }
-        self.baseline.run.stats.cpu += outcome.run.stats.cpu;
-        warnings::merge(&mut self.baseline.warnings, &outcome.warnings);
-        self.baseline.inconclusive_checks += outcome.inconclusive_checks;
-        crate::faults::coverage::merge(&mut self.baseline.coverage, &outcome.coverage);
-        Ok(outcome.trial)
+        let trial = Trial { faults, collects_candidates, ..Trial::default() };
+        run_and_merge(self.baseline, &mut self.run_trial, trial)
     }
 }
 

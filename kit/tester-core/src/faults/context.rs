@@ -55,6 +55,24 @@ impl Context {
         &self.extension::<RunFaults>().trial
     }
 
+    /// Returns a random one of `values`. If the run passes, the tester repeats it with the same
+    /// seed for each other value. With several calls, it tries all combinations, so every run must
+    /// make the same calls.
+    ///
+    /// In real time, and with `LAB_EDITS`, there is only one run. Systematic fault injection adds
+    /// its faults only to the first run.
+    #[doc(hidden)]
+    pub fn each_of<T: Copy>(&self, values: &[T]) -> T {
+        let count = values.len();
+        let first = labrt::rng().below(count as u64) as usize;
+        self.trial().with(|trial| {
+            // Each call uses one digit of the case's number, in base `count`.
+            let offset = trial.case / trial.case_count() % count;
+            trial.choice_counts.push(count);
+            values[(first + offset) % count]
+        })
+    }
+
     /// Records whether a situation occurred. `dstest --coverage` counts the runs in which it did.
     pub fn cover(&self, situation: &'static str, happened: bool) {
         self.extension::<RunFaults>().coverage.record_situation(situation, happened);

@@ -38,6 +38,8 @@ pub struct Edits {
     pub(crate) runs_all_trials: bool,
     /// The faults to inject into the workload.
     pub(crate) faults: Vec<Injection>,
+    /// Which case to run, in a test that has several.
+    pub(crate) case: usize,
     /// Whether an unreliable network only delays messages.
     pub(crate) is_lossless: bool,
     /// The largest numbers of servers, clients and operations.
@@ -80,6 +82,7 @@ impl Edits {
                 ["fault", point, kind, steps] => {
                     edits.faults.push(Injection::parse(point, kind, steps)?);
                 }
+                ["case", case] => edits.case = case.parse().ok()?,
                 ["story"] => edits.is_summary_only = true,
                 ["sweep"] => edits.runs_all_trials = true,
                 ["lossless"] => edits.is_lossless = true,

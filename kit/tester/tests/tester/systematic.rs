@@ -346,3 +346,27 @@ fn a_reader_sees_late_copies_before_the_next_write() {
     let Some(failed) = ChildTest::new().run(|| tester::test("Test", body)) else { return };
     failed.assert_caught(&[&["the old note is back"], &["when both notes are there"]]);
 }
+
+/// Fails in the one case that the variable `MISTAKE` names, such as `b2`.
+fn choose_twice(ctx: &Context) {
+    let case = format!("{}{}", ctx.each_of(&["a", "b"]), ctx.each_of(&[1, 2]));
+    assert!(std::env::var("MISTAKE") != Ok(case), "this case is wrong");
+}
+
+#[test]
+fn one_seed_runs_each_case_and_a_replay_runs_only_one() {
+    let mut replayed = 0;
+    for case in ["a1", "a2", "b1", "b2"] {
+        let run = |child: ChildTest| {
+            child.env("LAB_SEED", "1").run(|| tester::test("Test: cases", choose_twice))
+        };
+        let Some(failed) = run(with_bug(case)) else { return };
+        failed.assert_caught(&[&["this case is wrong"]]);
+        if failed.stderr.contains("LAB_EDITS") {
+            assert!(!run(with_bug(case).env("LAB_EDITS", replay_edits(&failed))).unwrap().passed());
+            assert!(run(with_bug(case).env("LAB_EDITS", "case:0")).unwrap().passed());
+            replayed += 1;
+        }
+    }
+    assert_eq!(replayed, 3, "only the first case needs no edit");
+}

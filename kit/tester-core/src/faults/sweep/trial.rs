@@ -1,4 +1,4 @@
-//! Describes a trial: one run of systematic fault injection.
+//! Describes a trial: one of the runs that a test makes with one seed.
 
 use super::Injection;
 use super::order::Candidates;
@@ -17,6 +17,10 @@ pub(crate) struct Trial {
     pub(crate) candidates: Candidates,
     /// Whether an earlier trial warned of a leak.
     pub(crate) has_leaked: bool,
+    /// Selects the results of [`each_of`](crate::Context::each_of). In case 0, the seed does.
+    pub(crate) case: usize,
+    /// The number of values in each of these calls so far.
+    pub(crate) choice_counts: Vec<usize>,
 }
 
 impl Trial {
@@ -25,20 +29,33 @@ impl Trial {
         let edits = RunOptions::edits();
         Trial {
             faults: edits.faults.clone(),
+            case: edits.case,
             collects_candidates: edits.text.is_empty() || edits.runs_all_trials,
             ..Trial::default()
         }
     }
 
-    /// Returns a run with the same faults.
+    /// Returns a run with the same faults and the same case.
     pub(crate) fn for_replay(&self) -> Self {
-        Trial { faults: self.faults.clone(), has_leaked: self.has_leaked, ..Trial::default() }
+        Trial {
+            faults: self.faults.clone(),
+            case: self.case,
+            has_leaked: self.has_leaked,
+            ..Trial::default()
+        }
     }
 
-    /// Returns the value of `LAB_EDITS` that gives a run these faults, if it has any.
+    /// Returns the value of `LAB_EDITS` that selects this run, unless the seed alone does.
     pub(crate) fn to_lab_edits(&self) -> Option<String> {
-        let edits = Vec::from_iter(self.faults.iter().map(Injection::to_string));
+        let mut edits = Vec::from_iter(self.faults.iter().map(Injection::to_string));
+        if self.case > 0 {
+            edits.push(format!("case:{}", self.case));
+        }
         (!edits.is_empty()).then(|| edits.join(","))
+    }
+
+    pub(crate) fn case_count(&self) -> usize {
+        self.choice_counts.iter().product()
     }
 
     pub(crate) fn injected_all_faults(&self) -> bool {
