@@ -105,7 +105,14 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
         transfers,
     };
     let steps = history.ranked_steps();
-    let evidence = history.evidence(&steps);
+    let mut evidence = history.evidence(&steps);
+    // Steps name threads, but a history names clerks. The test's thread may use any clerk.
+    if let (Some(op), Some(recorded)) = (wrong_op, finding.operations.first())
+        && run[op.start].thread == 0
+    {
+        let remark = format!("the test acts as client {}", recorded.client);
+        evidence.remarks.entry(target.read).or_insert(remark);
+    }
     Some((steps, evidence))
 }
 
@@ -142,6 +149,7 @@ impl KeyHistory<'_> {
             vec![read],
             if self.are_certain { self.write_calls.clone() } else { Vec::new() },
             self.recoveries_between_duplicates(),
+            self.order_of_forwarded_writes(),
             essential_steps,
             Vec::from_iter(self.ops.write_to_other_key(read, key)),
             self.with_concurrent_steps(&deposed),
@@ -180,6 +188,19 @@ impl KeyHistory<'_> {
     /// leave room for the step that has lost them.
     fn main_writes(&self) -> &[&Operation<'_>] {
         if self.are_certain { &self.suspect_writes[..1] } else { &self.suspect_writes }
+    }
+
+    /// If a server has failed to forward a write, a different write may overtake it. Returns the
+    /// first lost call, and the steps in which each server has stored the values.
+    fn order_of_forwarded_writes(&self) -> Vec<usize> {
+        let run = self.run;
+        let calls = self.suspect_writes.iter().flat_map(|write| &write.calls);
+        let lost = calls.filter(|&&it| run[it].kind == Kind::Loss && !run[it].is_client_call());
+        let Some(&first_lost) = lost.min() else { return Vec::new() };
+        // The write whose value was read is the last suspect, and its steps matter most.
+        let writes = self.suspect_writes.iter().rev();
+        let stores = writes.flat_map(|write| self.ops.storing_calls(write));
+        stores.chain([first_lost]).collect()
     }
 
     /// A server may forget a write between two copies of its request.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use record::payload_text::is_id;
 use record::{Finding, SuspectWrite};
 
 use super::groups::Groups;
@@ -153,6 +154,16 @@ impl<'a> Operations<'a> {
         first_and_last(calls)
     }
 
+    /// Returns the calls of a write in which a server has stored its value.
+    pub(super) fn storing_calls(&self, write: &Operation) -> Vec<usize> {
+        let value = write.value.filter(|it| !it.is_empty());
+        let mut calls = write.calls.clone();
+        calls.retain(|&call| {
+            self.run[call].changes.iter().any(|it| Some(it.1.new.trim_matches('"')) == value)
+        });
+        calls
+    }
+
     pub(super) fn has_effect(&self, operation: &Operation) -> bool {
         operation.value.is_some() && !self.accepted_calls(operation).is_empty()
     }
@@ -219,7 +230,10 @@ impl<'a> Operations<'a> {
         let writes = Vec::from_iter(others.iter().copied().filter(|it| it.value.is_some()));
         let value = |write: &Operation<'a>| write.value.filter(|it| !it.is_empty());
         let is_written = |text: &str| writes.iter().any(|write| write.value == Some(text));
-        let result = strings(run[read].reply.as_deref().unwrap_or_default());
+        let reply = run[read].reply.as_deref().unwrap_or_default();
+        // A step shows a value such as "1094542651937704349" as …04349, without quotes.
+        let ids = writes.iter().filter_map(|it| it.value).filter(|it| is_id(it));
+        let result = strings(reply).chain(ids.filter(|id| reply.contains(id)));
         let result = result.max_by_key(|it| (!it.is_empty() && is_written(it), it.len()));
         let result = result.unwrap_or_default().rsplit(printing::GAP).next().unwrap_or_default();
         let count = |write| value(write).map_or(0, |value| result.matches(value).count());
@@ -243,6 +257,8 @@ impl<'a> Operations<'a> {
         let doubled = writes.iter().rfind(|it| count(it) > 1 && count(it) > written(it));
         // The check may know the value that it misses.
         let expected = finding.expected.as_deref().and_then(|text| strings(text).next());
+        let id = expected.map(payload::normalize_string).filter(|it| is_id(it));
+        let expected = id.as_deref().or(expected);
         let named = writes.iter().rfind(|it| it.value == expected && count(it) == 0);
         let differing = write_at_first_difference(&writes, finding).map(|at| &writes[at]);
         let source = writes.iter().rfind(|write| value(write) == Some(result));

@@ -62,12 +62,41 @@ impl Calls for VersionedCalls {
                 page.writes.push(write);
             }
             page.prepend_reason(&line);
+        } else if let Some(line) =
+            page.violations(history).into_iter().find_map(|op| explain_missing_key(history, op))
+        {
+            page.prepend_reason(&line);
         }
         page
     }
 }
 
 type VersionedOp = Operation<VersionedInput, VersionedOutput>;
+
+/// Describes the right result of an operation that treats a missing key as an existing one.
+fn explain_missing_key(history: &[VersionedOp], op: &VersionedOp) -> Option<String> {
+    let key = op.input.key();
+    let may_exist = history.iter().any(|it| {
+        let is_put = matches!(it.input, VersionedInput::Put { .. });
+        is_put && it.input.key() == key && it.call < op.ret && it.call != op.call
+    });
+    let (call, expected) = match (&op.input, &op.output) {
+        (_, Value(_, 0)) if may_exist => {
+            return Some(format!(
+                "no key has version 0: until a put creates {key:?}, a get must return NoKey"
+            ));
+        }
+        _ if may_exist => return None,
+        (VersionedInput::Get { .. }, _) => ("get".to_owned(), "NoKey"),
+        (VersionedInput::Put { version, .. }, _) => {
+            (format!("put with version {version}"), if *version == 0 { "Ok" } else { "NoKey" })
+        }
+    };
+    Some(format!(
+        "no put had created {key:?}, so client {}'s {call} must return {expected}",
+        op.client
+    ))
+}
 
 /// Describes how an operation's result contradicts that of a put on its key, if it does.
 fn find_conflict(history: &[VersionedOp], one: &VersionedOp, put: &VersionedOp) -> Option<String> {
@@ -134,6 +163,26 @@ fn find_unchanged_version(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_key_is_called_missing_only_before_its_first_put() {
+        let put = |version| VersionedInput::Put { key: "k".into(), value: "v".into(), version };
+        let get = VersionedInput::Get { key: "k".into() };
+        for (call, input, output, expected) in [
+            (0, get.clone(), Value("".into(), 0), "client 1's get must return NoKey"),
+            (0, put(3), Written, "put with version 3 must return NoKey"),
+            (0, put(0), NoKey, "put with version 0 must return Ok"),
+            (6, get.clone(), Value("".into(), 0), "no key has version 0"),
+            (6, get, Value("u".into(), 1), "nothing to say"),
+        ] {
+            let history = [
+                VersionedOp { client: 1, input, call, output, ret: call + 1 },
+                VersionedOp { client: 0, input: put(0), call: 5, output: Written, ret: 9 },
+            ];
+            let line = explain_missing_key(&history, &history[0]);
+            assert!(line.as_deref().unwrap_or("nothing to say").contains(expected), "{line:?}");
+        }
+    }
 
     #[test]
     fn a_result_contradicts_a_put() {
