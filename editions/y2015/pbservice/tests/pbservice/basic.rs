@@ -64,7 +64,12 @@ fn basic_fail(ctx: &Context, make: MakeServer, year: u16) {
     sleep(SECOND);
     let get = h.call(|client| client.get("1"));
     sleep(2 * SECOND);
-    ensure!(get.is_empty(), Violation, "a get returned, but no server has the data");
+    ensure!(
+        get.is_empty(),
+        Violation { key: "1" },
+        "get(\"1\") returned {:?}, but it must wait: no server has the data (rule 5)",
+        get.recv().unwrap_or_default()
+    );
 }
 
 /// Neither clerks nor servers may ask the view service for every request.
@@ -80,7 +85,7 @@ fn count_rpcs_to_views(h: &Harness, client: &Client<PbClerk>) {
     ensure!(
         count <= limit,
         TooCostly { expected: limit, found: count },
-        "too many RPCs to the view server: {count} in {taken:?}"
+        "too many RPCs to the view server: {count} in {taken:?}, but the limit is {limit} (rule 6)"
     );
 }
 

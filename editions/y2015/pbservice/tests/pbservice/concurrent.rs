@@ -61,12 +61,19 @@ fn concurrent_same(ctx: &Context, make: MakeServer, reliable: bool) {
     clients.into_iter().for_each(|client| client.join());
 
     let [primary, backup] = values_of_both(&h, &KEYS);
-    ensure!(
-        primary.iter().all(|value| !value.is_empty()),
-        WrongResult { found: primary },
-        "a key is missing: {primary:?}"
-    );
-    ensure_eq!(primary, backup, Disagreement, "the values of the primary and of the backup");
+    for ((key, expected), found) in KEYS.into_iter().zip(primary).zip(backup) {
+        ensure!(
+            !expected.is_empty(),
+            WrongResult { key },
+            "get({key:?}) at the primary: expected the value of a put, received \"\""
+        );
+        ensure!(
+            found == expected,
+            WrongResult { key, expected, found },
+            "key {key:?} is {expected:?} on the primary and {found:?} on the backup\n\
+             both must execute the same writes in the same order (rules 1 and 3)"
+        );
+    }
 }
 
 /// Clients append to the same key.
@@ -80,6 +87,11 @@ fn concurrent_same_append_2B() {
         let [primary, backup] = values_of_both(&h, &["k"]);
         check_concurrent_appends(&primary[0], &[APPENDS; CLIENTS]);
         check_concurrent_appends(&backup[0], &[APPENDS; CLIENTS]);
-        ensure_eq!(primary, backup, Disagreement, "the value of the primary and of the backup");
+        ensure_eq!(
+            backup[0],
+            primary[0],
+            WrongResult { key: "k" },
+            "key \"k\" on the backup, which must have the primary's order of appends (rule 3)"
+        );
     });
 }

@@ -248,7 +248,12 @@ impl Harness {
     #[track_caller]
     pub(crate) fn wait_for_primary(&self, rounds: usize, server: usize) {
         self.wait(rounds, |view| view.primary == name(server));
-        ensure_eq!(self.view().primary, name(server), WrongResult { timed: true }, "the primary");
+        ensure_eq!(
+            self.view().primary,
+            name(server),
+            WrongResult { timed: true },
+            "the primary in the view service's view"
+        );
     }
 
     /// Fails unless these servers are the primary and the backup.
@@ -259,7 +264,7 @@ impl Harness {
             [first, second],
             [name(primary), name(backup)],
             WrongResult { timed: true },
-            "the primary and the backup"
+            "the primary and the backup in the view service's view"
         );
     }
 
@@ -275,7 +280,10 @@ impl Harness {
         let find = |name: &str| {
             let position = self.servers.names().iter().position(|server| server.as_str() == name);
             position.unwrap_or_else(|| {
-                fail!(WrongResult { found: name }, "the view names the unknown server {name:?}")
+                fail!(
+                    WrongResult { found: name },
+                    "expected a view with two of the servers, found {view:?}"
+                )
             })
         };
         (find(&view.primary), find(&view.backup))

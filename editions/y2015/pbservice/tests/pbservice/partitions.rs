@@ -19,6 +19,16 @@ fn delay_requests(h: &Harness, seconds: u32) {
     h.servers().network().set_ingress_delay("pb0", seconds * SECOND);
 }
 
+/// Fails if the delayed get has returned the old primary's value.
+#[track_caller]
+fn check_not_stale(found: &str, expected: &str) {
+    ensure!(
+        found != "1",
+        WrongResult { key: "a", expected, found },
+        "the old primary served a get (rule 2): expected {expected:?} for \"a\", received {found:?}"
+    );
+}
+
 /// The old primary has a get in its queue. It must not answer with the old value, after
 /// the new primary has replaced the value.
 #[test]
@@ -39,7 +49,7 @@ fn partition_1_2B() {
         client.check("a", "111");
 
         if let Ok(value) = get.recv_timeout(5 * SECOND) {
-            ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
+            check_not_stale(&value, "111");
         }
         client.check("a", "111");
     });
@@ -68,7 +78,7 @@ fn partition_2_2B() {
 
         h.servers().kill(1);
         if let Ok(value) = get.recv_timeout(6 * SECOND) {
-            ensure!(value != "1", WrongResult { found: value }, "the old primary served a get");
+            check_not_stale(&value, "2");
         }
         client.check("a", "2");
     });
