@@ -95,7 +95,7 @@ fn crash_point(ctx: &Context, make: MakeServer, storage: Storage) {
 
     servers.kill_all(&[0, 1], Loss::Lost);
     servers.restart_all(&[0, 1]);
-    Background::get(&h, "k").check_waits("a majority has lost its disks");
+    Background::get(&h, "k").check_waits("a majority has lost its disks (rule 5)");
 }
 
 /// Two proposers cannot reach each other, so the third server decides between them. It often

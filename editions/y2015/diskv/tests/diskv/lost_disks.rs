@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use tester::kv::{Client, check_concurrent_appends};
 use tester::sharded::y2015::{SERVERS, ms};
-use tester::{Context, Helper, ensure, randstring};
+use tester::{Context, Helper, ensure, ensure_eq, randstring};
 
 use crate::harness::{Harness, KvClerk, Loss, MakeServer, Servers, Storage, reference};
 use crate::values::{Background, Pair};
@@ -133,7 +133,7 @@ pub(crate) fn simultaneous_in_time(ctx: &Context, make: MakeServer, storage: Sto
         ensure!(
             append.is_done(),
             NoProgress { waiting: "the reply to an append" },
-            "an append does not return after all servers have recovered"
+            "an append still waits 2.2 s after the restart of the crashed server (rule 8)"
         );
     });
 }
@@ -202,7 +202,7 @@ fn rejoin_after(ctx: &Context, make: MakeServer, storage: Storage, wait: impl Fn
     servers.restart_all(&[0, 1, 2]);
     wait();
     let get = Background::get(&h, &key);
-    get.check_waits("no majority has its disks");
+    get.check_waits("no majority has its disks (rules 4 and 5)");
     servers.restart_all(&[3, 4]);
     value.push_str(&append_some(&client, &key, 1));
     client.check(&key, &value);
@@ -232,11 +232,7 @@ pub(crate) fn rejoin_mix_3(ctx: &Context, make: MakeServer, storage: Storage) {
     one.join();
     other.join();
     let found = client.get(&key);
-    let [one, other] =
-        [[&first, &second], [&second, &first]].map(|[a, b]| format!("{value}{a}{b}"));
-    ensure!(
-        found == one || found == other,
-        WrongResult { expected: [&one, &other], found },
-        "{found:?} is neither {one:?} nor {other:?}"
-    );
+    // The two appends may have either order.
+    let [a, b] = if found.ends_with(&first) { [second, first] } else { [first, second] };
+    ensure_eq!(found, format!("{value}{a}{b}"), WrongResult { key }, "get({key:?})");
 }

@@ -56,7 +56,7 @@ fn check_space(h: &Harness, limit: usize) {
     ensure!(
         space <= limit,
         TooCostly { expected: limit, found: space },
-        "the servers use {space} bytes on their disks, the limit is {limit}"
+        "the servers use {space} bytes on their disks, the limit is {limit} (rule 6)"
     );
 }
 

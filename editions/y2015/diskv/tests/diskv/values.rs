@@ -88,7 +88,7 @@ impl Background {
     #[track_caller]
     pub(crate) fn check_waits(&self, reason: &str) {
         let is_done = self.done.recv_timeout(ms(3000)).is_ok();
-        ensure!(!is_done, Violation, "a Get returns, although {reason}");
+        ensure!(!is_done, Violation, "a Get returns, although {reason}: it must wait");
     }
 
     /// Whether the call has returned.

@@ -37,6 +37,16 @@ fn finish<T>(call: Helper<T>, what: &str, limit: Duration) -> T {
     call.join()
 }
 
+/// Fails if a background call has returned from a server in the minority.
+#[track_caller]
+fn check_waits<T>(call: &Helper<T>, method: &str, server: usize) {
+    ensure!(
+        !call.is_finished(),
+        Violation,
+        "{method} in minority completed: it must wait while S{server} reaches no majority (rule 2)"
+    );
+}
+
 #[test]
 fn partition_3B() {
     tester::test("Test: No partition", |ctx| {
@@ -57,8 +67,8 @@ fn partition_3B() {
         let put = ctx.spawn("put in the minority", move || writer.put("1", "15"));
         let get = ctx.spawn("get in the minority", move || reader.get("1"));
         sleep(Duration::from_secs(1));
-        ensure!(!put.is_finished(), Violation, "Put in minority completed");
-        ensure!(!get.is_finished(), Violation, "Get in minority completed");
+        check_waits(&put, "Put", 0);
+        check_waits(&get, "Get", 1);
         clerks[4].check("1", "14");
         clerks[3].put("1", "16");
         clerks[4].check("1", "16");
@@ -66,7 +76,7 @@ fn partition_3B() {
         ctx.next_part("Test: Completion after heal");
         h.cluster().partition(&[&[0, 2, 3, 4], &[1]]);
         finish(put, "the Put after the heal", Duration::from_secs(3));
-        ensure!(!get.is_finished(), Violation, "Get in minority completed");
+        check_waits(&get, "Get", 1);
         clerks[4].check("1", "15");
         clerks[0].check("1", "15");
 

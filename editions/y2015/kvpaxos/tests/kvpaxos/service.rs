@@ -57,8 +57,9 @@ fn check_same(servers: &[Arc<Client<KvClerk>>], key: &str) {
     let values: Vec<String> = servers.iter().map(|clerk| clerk.get(key)).collect();
     ensure!(
         values.iter().all(|value| *value == values[0]),
-        Disagreement { found: values },
-        "the servers differ in get({key:?}); from S0 on, they return {values:?}"
+        WrongResult { key, found: values },
+        "the servers differ in get({key:?}), although all writes have returned; from S0 on, they \
+         return {values:?}"
     );
 }
 

@@ -37,7 +37,7 @@ fn run_clients<T: Send + 'static>(
         ensure!(
             client.is_finished(),
             NoProgress { waiting: "the reply to a client" },
-            "a client still waits for a reply"
+            "a client still waits 3 s after the primary has failed, but the backup must reply"
         );
         client.join()
     })
@@ -85,7 +85,9 @@ fn concurrent_counts_L1() {
         ensure!(
             locks == unlocks || locks == unlocks + 1,
             WrongResult { found: (locks, unlocks) },
-            "{locks} locks and {unlocks} unlocks were successful"
+            "{locks} locks and {unlocks} unlocks were successful, but they must alternate on \
+             \"a\": expected {unlocks} or {} locks (rules 1 to 3)",
+            unlocks + 1
         );
         h.client().run(&[(Unlock, "a", locks > unlocks)]);
     });

@@ -103,10 +103,12 @@ impl Client {
     pub(crate) fn run(&self, calls: &[(Call, &str, bool)]) {
         for (i, &(call, lock, expected)) in calls.iter().enumerate() {
             let result = self.call(call, lock);
+            let state = if expected == (call == Call::Lock) { "free" } else { "held" };
             ensure!(
                 result == expected,
                 WrongResult { key: lock, expected, found: result },
-                "call {i}, {call:?} {lock:?}, returned {result}, expected {expected}"
+                "call {i}, {call:?} {lock:?}, returned {result}, expected {expected} because the \
+                 lock was {state}"
             );
         }
     }

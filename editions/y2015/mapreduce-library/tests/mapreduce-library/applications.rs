@@ -47,9 +47,10 @@ fn run_job(texts: &Texts, (map, reduce): Application, n_reduce: usize) -> String
 /// Runs a job on these texts. Its output must have exactly the lines `expected`.
 fn check_job(texts: &Texts, app: Application, expected: &[String]) {
     let output = run_job(texts, app, 3);
-    let differ = output.lines().zip(expected).find(|(line, expected)| line != expected);
-    ensure_eq!(differ, None, WrongResult, "the first line that is wrong, and the expected line");
-    ensure_eq!(output.lines().count(), expected.len(), WrongResult, "the number of lines");
+    for (at, (line, expected)) in output.lines().zip(expected).enumerate() {
+        ensure_eq!(line, *expected, WrongResult, "line {} of the output", at + 1);
+    }
+    ensure_eq!(output.lines().count(), expected.len(), WrongResult, "the number of output lines");
 }
 
 /// Returns the name of a text's file.
@@ -121,7 +122,12 @@ fn check_order() {
     let mut calls = Vec::from_iter(output.lines().filter_map(|line| line.split_once(": ")));
     calls.sort_by_key(|&(_, number)| number);
     let keys: String = calls.into_iter().map(|(key, _)| key).collect();
-    ensure_eq!(keys, "eiopqrtuwy", WrongResult, "the keys, in the order of the calls of Reduce");
+    ensure_eq!(
+        keys,
+        "eiopqrtuwy",
+        WrongResult,
+        "the keys, in the order of the calls of Reduce (rule 2)"
+    );
 }
 
 #[test]

@@ -155,9 +155,9 @@ impl Harness {
             .zip(&numbers)
             .find(|(line, number)| line.strip_suffix(": ") != Some(number.as_str()));
         if let Some((line, number)) = differ {
-            ensure_eq!(line, format!("{number}: "), WrongResult, "the first line that is wrong");
+            ensure_eq!(line, format!("{number}: "), WrongResult, "the first wrong output line");
         }
-        ensure_eq!(output.lines().count(), self.numbers, WrongResult, "the number of lines");
+        ensure_eq!(output.lines().count(), self.numbers, WrongResult, "the number of output lines");
     }
 }
 
@@ -192,6 +192,7 @@ pub(crate) fn check_worker(stats: &[u64]) {
     ensure!(
         stats.iter().all(|&tasks| tasks > 0),
         Violation { found: stats },
-        "some worker didn't do any work: {stats:?}"
+        "some worker didn't do any work: the workers did {stats:?} tasks, but each must get at \
+         least one (rule 6)"
     );
 }

@@ -55,7 +55,7 @@ fn parallel_check_1C() {
         ensure!(
             parallelism.max() >= 2,
             Violation { expected: 2, found: parallelism.max() },
-            "workers didn't execute in parallel: at most {} task ran at a time",
+            "workers didn't execute in parallel: at most {} task ran at a time, expected 2",
             parallelism.max()
         );
     });

@@ -41,7 +41,7 @@ fn finish(ctx: &Context, h: &Harness, master: &Master, worker: usize) {
             ctx.elapsed() - last_progress < patience,
             NoProgress { waiting: "the end of the job" },
             "the job does not end: no task has written a new file for {patience:?}, although \
-             worker{worker} is healthy\n{}",
+             worker{worker} is healthy (rule 8)\n{}",
             h.unfinished_tasks()
         );
         sleep(Duration::from_secs(1));
@@ -96,13 +96,13 @@ fn lost_replies_X() {
 fn slow_and_missing_workers_X() {
     tester::test("Test: slow and missing workers", |ctx| {
         ctx.checks_rules("mapreduce-library:7,5,6,8");
-        let mut h = Harness::of(ctx, 100, one_of(&[1, 2, 5]), 3);
+        let mut h = Harness::of(ctx, 100, ctx.each_of(&[1, 2, 5]), 3);
         let master = h.distributed();
         h.map = |file, contents| {
             sleep(LONG);
             map(file, contents)
         };
-        h.worker(0, Some(one_of(&[1, 2])));
+        h.worker(0, Some(ctx.each_of(&[1, 2])));
         h.map = map;
         for worker in 1..=120 {
             sleep(Duration::from_millis(100));
@@ -127,7 +127,7 @@ fn new_workers_X() {
         let parallelism = Arc::<Parallelism>::default();
         for worker in 0..4 {
             h.worker_with(worker, None, Some(Arc::clone(&parallelism)));
-            let what = format!("a task for the new worker {worker}");
+            let what = format!("a task for the new worker {worker} (rule 9)");
             wait_for_ok(&what, Duration::from_secs(25), || match parallelism.max() {
                 most if most > worker as u64 => Ok(()),
                 most => Err(format!("at most {most} of the workers were busy at the same time")),

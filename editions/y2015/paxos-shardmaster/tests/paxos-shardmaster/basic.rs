@@ -13,7 +13,7 @@ use crate::harness::{
 /// Checks the names of a group's servers.
 #[track_caller]
 fn check_servers(config: &Config, gid: u64, servers: [&str; 3]) {
-    ensure_eq!(config.groups[&gid], servers, WrongResult, "wrong servers for group {gid}");
+    ensure_eq!(config.groups[&gid], servers, WrongResult, "the servers of group {gid}");
 }
 
 /// Two groups join, and one leaves. Each of the last changes happens twice.
@@ -48,7 +48,8 @@ fn move_all(clerk: &Clerk) {
             ensure!(
                 num > before.num,
                 WrongResult { index: before.num, found: num },
-                "Move should increase the number of the configuration: it was {}, and is {num}",
+                "the move of shard {shard} must add a configuration (rule 1): the newest was {}, \
+                 and is {num}",
                 before.num
             );
         }
@@ -59,8 +60,7 @@ fn move_all(clerk: &Clerk) {
             *gid,
             owner(shard),
             WrongResult { shard },
-            "expected shard {shard} on group {}",
-            owner(shard)
+            "the owner of shard {shard} after each shard was moved once (rule 9)"
         );
     }
     leave(clerk, 503);
@@ -92,7 +92,8 @@ fn check_transfers(from: &Config, to: &Config) {
         ensure!(
             !is_old || from.shards[shard] == *owner,
             WrongResult { shard, index: from.num },
-            "non-minimal transfer of shard {shard}\nowners in {}: {:?}\nowners in {}: {:?}",
+            "non-minimal transfer of shard {shard}: group {owner} must own it in both \
+             configurations (rule 3)\nowners in {}: {:?}\nowners in {}: {:?}",
             from.num,
             from.shards,
             to.num,
@@ -123,7 +124,8 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
             query(&clerk, Some(config.num)),
             config,
             WrongResult { index: config.num },
-            "an old configuration has changed"
+            "configuration {} has changed (rule 1)",
+            config.num
         );
     }
 
@@ -141,7 +143,8 @@ fn basic(ctx: &Context, make: MakeServer, year: u16) {
             ensure!(
                 min > 0,
                 TooCostly { servers: [i], found: min },
-                "Min() for server {i} did not advance"
+                "min() of S{i}'s Paxos is still 0: each server must call `done` for the instances \
+                 that it has executed"
             );
         }
     }

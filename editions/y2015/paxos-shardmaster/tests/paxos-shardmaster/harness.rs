@@ -112,22 +112,26 @@ pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Con
         Vec::from_iter(config.groups.keys().copied()),
         groups,
         WrongResult { index: config.num },
-        "wrong groups"
+        "the groups in configuration {}, which query(None) returned (rule 5)",
+        config.num
     );
     let owned = |gid: &u64| config.shards.iter().filter(|&owner| owner == gid).count();
     let counts: Vec<usize> = groups.iter().map(owned).collect();
     if let (Some(min), Some(max)) = (counts.iter().min(), counts.iter().max()) {
-        let total: usize = counts.iter().sum();
-        ensure_eq!(
-            total,
-            config.shards.len(),
-            WrongResult { index: config.num },
-            "a shard belongs to an invalid group: {config:?}"
-        );
+        for (shard, owner) in config.shards.iter().enumerate() {
+            ensure!(
+                groups.contains(owner),
+                WrongResult { index: config.num, shard, found: owner },
+                "configuration {} gives shard {shard} to group {owner}, expected one of {groups:?}",
+                config.num
+            );
+        }
         ensure!(
             *max <= min + 1,
             WrongResult { index: config.num, expected: min + 1, found: max },
-            "max {max} too much larger than min {min}\nowners {:?}",
+            "in configuration {}, one group has {max} shards and another has {min}, but they may \
+             differ by at most one (rule 2)\nowners {:?}",
+            config.num,
             config.shards
         );
     }

@@ -130,13 +130,14 @@ fn balance_X() {
             ensure!(
                 next.groups.keys().eq(&present),
                 WrongResult { index: next.num, expected: present, found: next },
-                "wrong groups in {next:?}, expected {present:?}"
+                "wrong groups in {next:?}, expected {present:?} (rule 5)"
             );
             if !makes_sense {
                 ensure!(
                     moves.is_empty(),
                     WrongResult { index: next.num, found: moves },
-                    "a change of group {gid} that makes no sense moves shards"
+                    "a repeated join or leave of group {gid} must move no shard (rule 6), but it \
+                     moves {moves:?}"
                 );
             } else if is_even {
                 check(&clerk, present.clone());
@@ -146,12 +147,12 @@ fn balance_X() {
                     next.shards[shard as usize],
                     gid,
                     WrongResult { index: next.num, shard },
-                    "the owner of the shard that was moved"
+                    "the owner of shard {shard} after move_shard({shard}, {gid})"
                 );
                 ensure!(
                     moves.iter().all(|&moved| moved == shard as usize),
                     WrongResult { index: next.num, shard, found: moves },
-                    "Move moves {moves:?}"
+                    "move_shard({shard}, {gid}) moves {moves:?}, but may move only {shard} (rule 9)"
                 );
                 // The shares may be uneven now, which exposes a server that rebalances here.
                 join(&clerk, gid, ["a", "b", "c"]);
@@ -160,14 +161,15 @@ fn balance_X() {
                     query(&clerk, None).shards,
                     next.shards,
                     WrongResult { index: next.num },
-                    "the shards after changes that make no sense"
+                    "the owners after a present group has joined and an absent one has left (rule 6)"
                 );
             }
             ensure_eq!(
                 query(&clerk, Some(config.num)),
                 config,
                 WrongResult { index: config.num },
-                "an old configuration has changed"
+                "configuration {} has changed (rule 1)",
+                config.num
             );
             config = next;
         }
@@ -199,7 +201,7 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 ensure!(
                     joined.groups.contains_key(&gid),
                     WrongResult { index: joined.num, found: joined },
-                    "group {gid} is missing after its join: {joined:?}"
+                    "group {gid} is missing after its join (rule 5): {joined:?}"
                 );
                 sleep(Duration::from_millis(labrt::rng().below(500)));
                 leave(&clerk, gid);
@@ -207,12 +209,12 @@ fn start_clients(ctx: &Context, masters: &Masters, stop: &Arc<AtomicBool>) -> Ve
                 ensure!(
                     !left.groups.contains_key(&gid),
                     WrongResult { index: left.num, found: left },
-                    "group {gid} is still there after its leave: {left:?}"
+                    "group {gid} is still there after its leave (rule 5): {left:?}"
                 );
                 ensure!(
                     left.num > joined.num,
                     WrongResult { index: joined.num, found: left.num },
-                    "leave({gid}) made no new configuration: the number was {}, and is {}",
+                    "leave({gid}) made no new configuration (rule 1): the number was {}, and is {}",
                     joined.num,
                     left.num
                 );

@@ -39,9 +39,9 @@ fn run(ctx: &Context, make: MakeServer, count: usize) {
 /// The first server that pings becomes the primary.
 fn first_primary(h: &Harness) {
     let [a, ..] = &h.servers;
-    ensure_eq!(h.primary(), "", WrongResult, "there was a primary too soon");
+    ensure_eq!(h.primary(), "", WrongResult, "the primary before any ping (rule 1)");
     rounds(DEATH, || a.ping(0).primary == a.name);
-    h.check(a, None, 1);
+    h.check_rules(a, None, 1, "rule 1");
 }
 
 /// The second server becomes the backup.
@@ -113,7 +113,7 @@ fn restarted_primary_dead(h: &Harness) {
         h.view().primary,
         c.name,
         WrongResult { timed: true },
-        "the backup must replace the restarted primary"
+        "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }
 
@@ -140,7 +140,7 @@ fn waits_for_ack(h: &Harness) {
 
     let unconfirmed = h.view().viewnum;
     rounds(LONG, || a.ping(unconfirmed).viewnum > unconfirmed);
-    h.check(c, Some(a), unconfirmed);
+    h.check_rules(c, Some(a), unconfirmed, "rule 3");
 }
 
 /// The primary and the backup stop their pings together. The third server has no data, so
@@ -161,7 +161,8 @@ fn uninitialized_not_primary(h: &Harness) {
     ensure!(
         h.view().primary != b.name,
         Violation { found: h.view(), timed: true },
-        "a server without data became the primary"
+        "{:?} became the primary, although it was neither the primary nor the backup (rule 2)",
+        b.name
     );
 }
 

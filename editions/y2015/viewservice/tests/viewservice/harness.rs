@@ -95,9 +95,26 @@ impl Harness {
     /// Fails unless the view server reports this view.
     #[track_caller]
     pub(crate) fn check(&self, primary: &Pinger, backup: Option<&Pinger>, viewnum: u64) {
+        self.check_rules(primary, backup, viewnum, "rules 8 and 9");
+    }
+
+    /// Like [`check`](Self::check), for a view that follows from different rules.
+    #[track_caller]
+    pub(crate) fn check_rules(
+        &self,
+        primary: &Pinger,
+        backup: Option<&Pinger>,
+        viewnum: u64,
+        rules: &str,
+    ) {
         let backup = backup.map_or("", |backup| backup.name).to_owned();
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
-        ensure_eq!(self.view(), wanted, WrongResult { timed: true }, "the current view");
+        ensure_eq!(
+            self.view(),
+            wanted,
+            WrongResult { timed: true },
+            "the current view (see {rules})"
+        );
         ensure_eq!(
             self.primary(),
             primary.name,

@@ -40,7 +40,7 @@ impl Checker {
         ensure!(
             *viewnum >= before.viewnum,
             Violation { index: *viewnum, expected: before.viewnum },
-            "view {viewnum} follows view {}",
+            "view {viewnum} follows view {}, but the number must rise (rule 9)",
             before.viewnum
         );
         if *viewnum == before.viewnum {
@@ -48,7 +48,7 @@ impl Checker {
                 view,
                 *before,
                 Violation { index: *viewnum },
-                "the view has changed, but not its number"
+                "the view has changed, but not its number (rule 9)"
             );
             return;
         }
@@ -57,7 +57,8 @@ impl Checker {
             ensure!(
                 self.is_confirmed,
                 Violation { index: *viewnum },
-                "view {viewnum} began before view {last} was confirmed"
+                "view {viewnum} began before the primary {:?} had pinged with {last} (rule 3)",
+                before.primary
             );
             // If the view has changed twice, the primary may have confirmed a view that this test
             // has not seen.
@@ -65,18 +66,19 @@ impl Checker {
             ensure!(
                 had_role || *viewnum > before.viewnum + 1,
                 Violation { index: *viewnum, found: primary },
-                "{primary} has no data"
+                "the primary of view {viewnum} is {primary:?}, which had no role in {before:?} \
+                 (rule 2)"
             );
         }
         ensure!(
             primary != backup,
             Violation { index: *viewnum, found: primary },
-            "in view {viewnum}, {primary:?} is its own backup"
+            "in view {viewnum}, {primary:?} is its own backup (rule 9)"
         );
         ensure!(
             !primary.is_empty(),
             Violation { index: *viewnum },
-            "view {viewnum} has no primary"
+            "view {viewnum} has no primary (rule 9)"
         );
         *self = Checker { view, is_confirmed: false };
     }
@@ -138,7 +140,7 @@ pub(crate) fn check_changes(h: &Harness) {
         h.primary(),
         backup.name,
         WrongResult { timed: true },
-        "the backup must replace the restarted primary"
+        "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }
 
@@ -199,7 +201,7 @@ fn dead_idle_server_X() {
         ensure!(
             primary != idle.name,
             Violation { found: primary, timed: true },
-            "{primary} has no data"
+            "{primary:?} became the primary, although it was an idle server without data (rule 2)"
         );
     });
 }
@@ -226,7 +228,7 @@ fn restarted_backup_X() {
         ensure!(
             view.viewnum > before,
             Violation { index: before, found: view },
-            "view {before} stays, although its backup has restarted and has lost its data"
+            "view {before} stays, although its backup has restarted and has lost its data (rule 4)"
         );
         h.check(primary, Some(backup), view.viewnum);
 
@@ -268,7 +270,7 @@ fn check_primary_stays(h: &Harness, backup: &Pinger, primary: &str) {
         h.primary(),
         primary,
         Violation { timed: true },
-        "the primary, after a restart of its backup"
+        "the primary, which a restarted backup must not replace (rule 4)"
     );
 }
 
@@ -291,7 +293,12 @@ fn outage_X() {
         let context = ctx.clone();
         let outage = ctx.spawn("outage", move || tester::wait_out_outage(&context));
         while !outage.is_finished() {
-            ensure_eq!(backup.ping(view.viewnum), view, Violation, "an unconfirmed view must stay");
+            ensure_eq!(
+                backup.ping(view.viewnum),
+                view,
+                Violation,
+                "an unconfirmed view must stay (rule 3)"
+            );
             sleep(PING_INTERVAL);
         }
     });
