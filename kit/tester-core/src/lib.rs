@@ -67,6 +67,7 @@ pub use run::waiting::{ms, wait_for, wait_for_ok};
 pub mod for_suites {
     pub use crate::cluster::wiring::Wiring;
     pub use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
+    pub use crate::report::hints::ANY_DATA_RULE;
     pub use crate::run::annotations::{
         note_access, note_interrupted_write, note_operation, note_rejection, note_without_key,
     };

@@ -33,4 +33,4 @@ mod stale;
 mod sweeps;
 mod walk;
 
-tester::parts![("4A", 3), ("X", 7)];
+tester::parts![("4A", 3), ("X", 8)];

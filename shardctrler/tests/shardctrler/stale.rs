@@ -6,7 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::sync::Mutex;
 use tester::Net;
 use tester::clients::{
-    Store, WRONG_REPLY_HINT, WaitingCalls, check_outages, check_reads_at_old_leaders,
+    Store, WRONG_REPLY_HINT, WaitingCalls, check_dead_server, check_outages,
+    check_reads_at_old_leaders,
 };
 use tester::faults::Faults;
 
@@ -100,5 +101,21 @@ fn outage_X() {
         Faults::new(ctx);
         let cluster = controller(ctx, reference(), Net::Reliable);
         check_outages(&cluster, || make_clerk(&cluster), &[Store::create]);
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("shardctrler:14");
+        let cluster = controller(ctx, reference(), Net::Reliable);
+        check_dead_server(
+            &cluster,
+            || make_clerk(&cluster),
+            &[
+                ("a move", |clerk: &Clerk, key, _| clerk.move_shard(0, gid(key))),
+                ("a leave", |clerk: &Clerk, key, _| clerk.leave(&[gid(key)])),
+            ],
+        );
     });
 }

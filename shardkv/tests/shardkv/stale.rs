@@ -3,7 +3,7 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
-use tester::clients::check_reads_at_old_leaders;
+use tester::clients::{check_dead_server, check_reads_at_old_leaders};
 use tester::faults::{Faults, Kind, Parties, twins};
 use tester::kv::append;
 use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
@@ -205,5 +205,15 @@ fn stale_server_X() {
         h.ctrler().join(&[0, 1]);
         let move_shard = |shard, g| h.ctrler().move_shard(shard, g);
         check_retry_at_stale_server(h.groups(), move_shard, || h.ctrler().make_clerk(), append);
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("shardkv:18");
+        let h = Harness::with(ctx, reference(), Net::Reliable, None, 1);
+        h.ctrler().join(&[0]);
+        check_dead_server(h.group(0), || h.ctrler().make_clerk(), &[("an append", append)]);
     });
 }

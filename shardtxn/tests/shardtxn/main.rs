@@ -40,4 +40,4 @@ mod sweeps;
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 26)];
+tester::parts![("T", 12), ("X", 27)];

@@ -1,7 +1,7 @@
 //! Tests that groups keep their logs short and return no stale values during faults.
 
 use tester::Net;
-use tester::clients::{ShortLogs, Store, check_reads_at_old_leaders};
+use tester::clients::{ShortLogs, Store, check_dead_server, check_reads_at_old_leaders};
 use tester::faults::Faults;
 use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
 
@@ -86,6 +86,23 @@ fn stale_server_X() {
             |shard, g| h.move_shard(shard, g),
             client,
             SingleKeys::append,
+        );
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("shardtxn:13");
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(1));
+        check_dead_server(
+            h.group(0),
+            || SingleKeys(h.client()),
+            &[
+                ("an append", SingleKeys::append),
+                ("a multi-get", |it, key, _| _ = it.0.make(Call::MultiGet(vec![key.into()]))),
+                ("a swap", |it, key, _| _ = it.0.make(Call::Swap(key.into(), "other".into()))),
+            ],
         );
     });
 }

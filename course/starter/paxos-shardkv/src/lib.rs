@@ -38,7 +38,8 @@
 //!
 //! * The function `make_end`, an argument of [`ShardKv::make`], is the only way to reach
 //!   another group. A majority of each group is always alive.
-//! * Call `done` when a server has executed an instance.
+//! * Call `done` when a server has executed an instance. MIT's handout requires this, but no
+//!   test of this lab checks it.
 //! * After `kill`, all threads of the server must end soon.
 //!
 //! <!-- only 2013 -->Your lab needs neither `append` nor `put_hash`.<!-- end -->

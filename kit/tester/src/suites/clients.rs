@@ -6,6 +6,7 @@
 
 pub mod cast;
 mod client;
+mod dead_server;
 mod deposed_leader;
 mod fault_annotations;
 mod harness;
@@ -30,6 +31,8 @@ mod timeline_ops;
 pub(crate) mod value_format;
 
 pub use client::Client;
+#[doc(hidden)]
+pub use dead_server::check_dead_server;
 #[doc(hidden)]
 pub use deposed_leader::{WRONG_REPLY_HINT, WaitingCalls};
 pub use harness::Harness;

@@ -2,8 +2,9 @@
 //! lost. The history of all calls must be linearizable.
 
 use labrt::thread::sleep;
+use tester::clients::check_dead_server;
 use tester::faults::Crashes;
-use tester::kv::Mix;
+use tester::kv::{Mix, append};
 use tester::sharded::y2015::{Changes, SERVERS, ms};
 
 use crate::harness::{Harness, Loss, Servers, Storage, reference};
@@ -59,5 +60,14 @@ fn stale_server_X() {
         ctx.checks_rules("diskv:12 paxos-shardkv:5");
         let h = Harness::new(ctx, reference(), [2, SERVERS], Storage::Memory);
         h.service.check_retry_at_stale_server();
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("diskv:12 paxos-shardkv:10");
+        let h = Harness::one_group(ctx, reference(), SERVERS, Storage::Memory);
+        check_dead_server(h.group(0).cluster(), || h.client(), &[("an append", append)]);
     });
 }

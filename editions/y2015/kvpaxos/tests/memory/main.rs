@@ -1,6 +1,6 @@
-//! The course's test of lab 3B that measures memory.
+//! The tests of lab 3B that measure memory.
 //!
-//! The test has its own process, which counts every allocation.
+//! These tests have their own process, which counts every allocation.
 
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]
@@ -10,7 +10,7 @@ mod harness;
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::{CountingAllocator, ensure, rand_value};
+use tester::{Context, CountingAllocator, ensure, rand_value};
 
 use crate::harness::{harness, reference};
 
@@ -58,11 +58,63 @@ fn done_3B() {
         let after = ALLOCATOR.settled_bytes();
         let limit = before + SERVERS * KEYS * LONG * 2;
         if after > limit {
-            let problem = format!("the servers use too much memory: {before} -> {after} bytes");
+            let problem = format!(
+                "the servers use too much memory: {before} -> {after} bytes, but the limit is \
+                 {limit}; Paxos must forget executed instances (rule 6)"
+            );
             // The Go test of 2013 only warns.
             let is_allowed = tester::RunOptions::is_before(2014);
             ensure!(is_allowed, TooCostly { expected: limit, found: after }, "{problem}");
             ctx.warn(&problem);
         }
     });
+}
+
+/// The same clerks overwrite one key again and again, so the servers need no more memory.
+#[test]
+fn many_requests_X() {
+    tester::test_alone("Test: memory does not grow with the number of requests", |ctx| {
+        ctx.checks_rules("kvpaxos:6");
+        const FEW: usize = 12;
+        const SOME: usize = 100;
+        const MANY: usize = 1500;
+        // A server that keeps an id for every put, or for every get, needs twice as much.
+        const BYTES_PER_PAIR: usize = 4 * SERVERS;
+        ctx.extend_limit_on_progress();
+        let base = memory_after(ctx, FEW);
+        if memory_after(ctx, SOME) <= base + SOME * BYTES_PER_PAIR {
+            return;
+        }
+        // Bounded memory may also grow for a while, so only a long series can fail the test.
+        let found = memory_after(ctx, MANY);
+        let limit = base + MANY * BYTES_PER_PAIR;
+        let hint = "call `done`, and remember only the latest request of each clerk";
+        ensure!(
+            found <= limit,
+            TooCostly { expected: limit, found, hint },
+            "the servers hold {base} bytes after {FEW} puts and gets of one key, and {found} bytes \
+             after {MANY}; the limit is {limit} (rule 6)"
+        );
+    });
+}
+
+/// Returns how many bytes new servers hold after this many pairs of a put and a get.
+///
+/// The simulator's own memory grows with the calls, so this counts what killing the servers frees.
+fn memory_after(ctx: &Context, pairs: usize) -> usize {
+    const TIME_FOR_THREADS_TO_END: Duration = Duration::from_secs(10);
+    let h = harness(ctx, reference(), SERVERS);
+    // A server without requests need not call `done`, so each has a clerk.
+    let clerks = Vec::from_iter(h.all().map(|server| h.make_clerk_for([server])));
+    for clerk in clerks.iter().cycle().take(pairs) {
+        clerk.put("k", "v");
+        clerk.check("k", "v");
+    }
+    sleep(TIME_FOR_THREADS_TO_END);
+    let with_servers = ALLOCATOR.settled_bytes();
+    for server in h.all() {
+        h.cluster().kill(server);
+    }
+    sleep(TIME_FOR_THREADS_TO_END);
+    with_servers.saturating_sub(ALLOCATOR.settled_bytes())
 }

@@ -5,9 +5,9 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use paxos_shardmaster::N_SHARDS;
 use tester::Helper;
-use tester::clients::{Bulk, check_change_under_load};
+use tester::clients::{Bulk, check_change_under_load, check_dead_server};
 use tester::faults::{Crashes, Faults, Kind, Parties};
-use tester::kv::{Mix, check_concurrent_appends};
+use tester::kv::{Mix, append, check_concurrent_appends};
 use tester::sharded::gid;
 use tester::sharded::y2015::{Changes, SERVERS, ms};
 
@@ -147,5 +147,15 @@ fn stale_owner_X() {
         faults.calm();
         writer.join();
         service.client().check("k", "new");
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("paxos-shardkv:10");
+        let service = service(ctx, reference(), [1, SERVERS]);
+        service.join(0);
+        check_dead_server(&service.groups()[0], || service.client(), &[("an append", append)]);
     });
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use labrt::thread::sleep;
 use tester::clients::{
-    Restore, ShortLogs, Store, WaitingCalls, check_outages, check_reads_at_old_leaders,
+    Restore, ShortLogs, Store, WaitingCalls, check_dead_server, check_outages,
+    check_reads_at_old_leaders,
 };
 use tester::faults::{Crashes, Faults};
 use tester::versioned::{
@@ -170,5 +171,14 @@ fn outage_X() {
         Faults::new(ctx);
         let h = harness(ctx, reference(), 3, Net::Reliable, None);
         check_outages(h.cluster(), || h.make_clerk(h.all()), &[Store::create]);
+    });
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("kvraft1:10");
+        let h = harness(ctx, reference(), 3, Net::Reliable, None);
+        check_dead_server(h.cluster(), || h.make_clerk(h.all()), &[]);
     });
 }

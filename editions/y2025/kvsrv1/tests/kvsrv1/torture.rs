@@ -8,9 +8,9 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::clients::cast::BUSY;
 use tester::clients::{Mix, Store, check_client_outages};
-use tester::faults::{Class, Crashes, Faults, Kind, Parties, Walk};
+use tester::faults::{CALL_TIMEOUT, Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_certain_results, check_unusual_arguments};
-use tester::{Context, Helper, Net, ensure, ensure_eq, ms};
+use tester::{Amount, Context, Helper, Net, ensure, ensure_eq, ms};
 
 use crate::harness::{MakeServer, harness, reference};
 use crate::lock::{Lock, Recorded};
@@ -20,6 +20,9 @@ const LOCK_CLIENTS: usize = 5;
 
 /// How often each client acquires a lock.
 const ROUNDS: usize = 20;
+
+/// With this many locks, fewer than one run in 10,000 gives no loser of a race a `Maybe`.
+const NEW_LOCKS: usize = 60;
 
 /// How long a slow client holds its locks, and how long a partition lasts.
 const SLOW: Duration = Duration::from_secs(35);
@@ -105,6 +108,37 @@ fn locks(ctx: &Context, make: MakeServer) {
     let walk = Walk::new(ctx).over(h.cluster(), Crashes::Never).without(Class::Doubles);
     walk.round(Duration::from_secs(5));
     clients.into_iter().for_each(Helper::join);
+}
+
+/// Two clients race for a lock that has no key yet, while many replies get lost. So the put that
+/// creates the key often returns `Maybe`, to the winner or to the loser. In the other tests, this
+/// put happens only twice.
+#[test]
+fn new_locks_X() {
+    tester::test("Test: new locks, lost replies", |ctx| {
+        ctx.checks_rules("kvsrv1:6,9");
+        let faults = Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        // Both clients read before either writes. The latency also bounds the cost of polling.
+        h.cluster().network().set_latency(Latency::round_trip(ms(40), ms(40)));
+        for number in 0..Amount::Operations.up_to(NEW_LOCKS) {
+            ctx.set_limit(ctx.elapsed() + 2 * CALL_TIMEOUT);
+            faults.calm();
+            faults.inject(Kind::LostReplies.per_mille(330).up_to(ms(10)), ms(1000));
+            let key = format!("lock{number}");
+            let holders = AtomicU64::new(0);
+            h.spawn_clients_and_wait(2, move |_, client| {
+                let clerk = Recorded(client);
+                let lock = Lock::new(&clerk, &key);
+                lock.acquire();
+                let others = holders.fetch_add(1, Relaxed);
+                ensure!(others == 0, Violation { key }, "two clients acquired the lock {key:?}");
+                sleep(ms(300));
+                holders.fetch_sub(1, Relaxed);
+                lock.release();
+            });
+        }
+    });
 }
 
 /// Clients use the same few keys, while messages and threads have all kinds of faults.

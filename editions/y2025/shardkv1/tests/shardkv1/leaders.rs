@@ -5,8 +5,8 @@ use std::sync::Arc;
 use labrt::thread::sleep;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
 use tester::clients::{
-    RandomCalls, Store, Unanswered, WaitingCalls, check_outages, check_reads_at_old_leaders,
-    parties,
+    RandomCalls, Store, Unanswered, WaitingCalls, check_dead_server, check_outages,
+    check_reads_at_old_leaders, parties,
 };
 use tester::faults::{Faults, Kind, Parties};
 use tester::versioned::{check_certain_results, check_unusual_arguments};
@@ -172,4 +172,18 @@ fn hand_over(world: &Arc<World>, gid: Gid) {
         sleep(ms(100));
         world.controller().init();
     }
+}
+
+#[test]
+fn dead_server_X() {
+    tester::test("Test: one server stays down", |ctx| {
+        ctx.checks_rules("shardkv1:14");
+        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
+        check_dead_server(&h.group(GID_1), || h.clerks().make_clerk([0]), &[]);
+        // The controller's calls must find the leader too: freeze and delete, and then install.
+        let controller = h.first_controller();
+        let gid = h.new_gid();
+        controller.join_or_fail([gid]);
+        controller.leave_or_fail([gid]);
+    });
 }

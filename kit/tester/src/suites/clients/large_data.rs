@@ -11,6 +11,7 @@ use super::history::Calls;
 use super::value_format::{Elided, first_difference};
 use crate::fail;
 use crate::faults::{Crashes, one_of};
+use crate::for_suites::ANY_DATA_RULE;
 use crate::{Amount, Node, randstring};
 
 /// Strings that break code which joins, splits, trims or truncates them, or treats "" as missing.
@@ -40,9 +41,6 @@ const CLIENT_COUNT: usize = 20;
 
 /// Allows a service to execute the operations sequentially, at 30 ms each.
 const TIME_LIMIT: Duration = Duration::from_secs(280);
-
-/// What a test with a [`Bulk`] [requires](crate::Context::asks_more) beyond the course.
-const ANY_DATA_REQUIREMENT: &str = "keys and values are any strings, of any size and in any number";
 
 /// The calls with which a test stores data in any kind of service.
 pub trait Store: Send + Sync + 'static {
@@ -78,7 +76,7 @@ impl Bulk {
         Client<C, R>: Store,
     {
         let context = harness.cluster().context();
-        context.asks_more(ANY_DATA_REQUIREMENT);
+        context.asks_more(ANY_DATA_RULE);
         context.set_limit(TIME_LIMIT);
         let keys = (0..).map(|i| format!("b{i}")).filter(|key| is_wanted(key));
         let keys = keys.take(Amount::Operations.up_to(SMALL_KEY_COUNT));
