@@ -57,7 +57,8 @@ fn fresh_query_4A() {
         ensure!(
             config.groups.contains_key(&1001),
             WrongResult { index: config.num, found: config },
-            "query(None) at S0 returned configuration {}, which misses the join of group 1001 (rule 5)",
+            "query(None) at S0 returned configuration {}, which misses the join of group 1001 \
+             (rule 5)",
             config.num
         );
         // The cluster knows only the old name, so it cannot remove the server.

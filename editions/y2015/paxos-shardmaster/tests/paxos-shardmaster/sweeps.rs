@@ -43,7 +43,7 @@ fn sweep_proposers_X() {
                         query(&clerk, Some(2)).num,
                         2,
                         WrongResult,
-                        "the number of the configuration that query(Some(2)) returns after two joins"
+                        "the configuration that query(Some(2)) returns after two joins"
                     );
                 }
             });

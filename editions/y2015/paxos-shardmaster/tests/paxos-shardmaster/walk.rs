@@ -161,7 +161,7 @@ fn balance_X() {
                     query(&clerk, None).shards,
                     next.shards,
                     WrongResult { index: next.num },
-                    "the owners after a present group has joined and an absent one has left (rule 6)"
+                    "the owners after a present group joined and an absent one left (rule 6)"
                 );
             }
             ensure_eq!(
