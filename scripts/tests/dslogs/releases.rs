@@ -87,8 +87,9 @@ fn the_timeline_has_all_files() {
 fn a_finding_round_trips() {
     let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
     let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
-    for bundle in bundles.chain(["0a1c48d3/twin", "1fee1aa3/static", "d7ad1e86"].map(String::from))
-    {
+    let later =
+        ["0a1c48d3/twin", "1fee1aa3/static", "d7ad1e86", "eace5ac8/writes", "eace5ac8/compared"];
+    for bundle in bundles.chain(later.map(String::from)) {
         let stored = read(&bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
         assert_eq!(json!(finding), parse(&stored), "{bundle}");
