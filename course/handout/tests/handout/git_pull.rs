@@ -1,4 +1,4 @@
-//! Tests the handbook's Git commands for pulling an update into a student's clone.
+//! Tests the handbook's Git commands for pulling an update into a student's clone or copy.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -20,10 +20,10 @@ enum Edits {
     Conflicting,
 }
 
-/// Returns the handbook's commands for pulling an update, including the given table row's.
-fn handbook_commands(row: Option<&str>) -> Vec<String> {
+/// Returns the commands of a section of the handbook, including the given table row's.
+fn handbook_commands(heading: &str, row: Option<&str>) -> Vec<String> {
     let page = fs::read_to_string(repo_root().join("book/src/updates.md")).unwrap();
-    let section = page.split("\n## ").find(|text| text.starts_with("Pull an update")).unwrap();
+    let section = page.split("\n## ").find(|text| text.starts_with(heading)).unwrap();
     let command = |line: &str| match row {
         _ if line.starts_with("git ") => Some(line.to_owned()),
         Some(row) if line.starts_with(&format!("| {row} |")) => {
@@ -57,6 +57,34 @@ impl StudentClone {
         student
     }
 
+    /// Copies the instructor's files without their history, and edits Raft. As with some programs
+    /// that unpack ZIP files, the scripts are no longer executable.
+    fn download(course: &Workspace, name: &str) -> Self {
+        let student = StudentClone(course.root().with_file_name(name));
+        for file in course.git("ls-files").lines() {
+            let path = student.0.join(file);
+            fs::create_dir_all(path.parent().unwrap()).unwrap();
+            fs::write(path, fs::read(course.root().join(file)).unwrap()).unwrap();
+        }
+        student.write("raft/src/raft.rs", "// my Raft\n");
+        student
+    }
+
+    /// Follows the handbook to connect a copy, or returns the output of the command that failed.
+    fn connect(&self, tag: &str) -> Result<(), String> {
+        for line in handbook_commands("Connect a copy", None) {
+            let (has_succeeded, output) =
+                self.run(&line.replace("ADDRESS", "../labs").replace("TAG", tag));
+            if !has_succeeded {
+                return Err(output);
+            }
+            if line.starts_with("git diff") {
+                assert!(["", "raft/src/raft.rs\n"].contains(&&*output), "{line}: {output}");
+            }
+        }
+        Ok(())
+    }
+
     fn write(&self, name: &str, text: &str) {
         fs::write(self.0.join(name), text).unwrap();
     }
@@ -86,16 +114,20 @@ impl StudentClone {
 
     /// Follows the handbook. `resolve` is called if the pull has a conflict.
     fn update(&self, row: Option<&str>, resolve: impl Fn()) {
-        for line in handbook_commands(row) {
+        let is_copy = self.run("git remote get-url class").0;
+        for line in handbook_commands("Pull an update", row) {
             if !line.starts_with("git pull") {
                 self.run_ok(&line);
-            } else if let (false, output) = self.run(&line) {
+            } else if line.contains(" class ") == is_copy
+                && let (false, output) = self.run(&line)
+            {
                 assert_ne!(self.run_ok("git ls-files --unmerged"), "", "{output}");
                 resolve();
             }
         }
         assert_eq!(self.run_ok("git status --porcelain"), "");
-        self.run_ok("git merge-base --is-ancestor @{upstream} HEAD");
+        let pulled = if is_copy { "FETCH_HEAD" } else { "@{upstream}" };
+        self.run_ok(&format!("git merge-base --is-ancestor {pulled} HEAD"));
     }
 }
 
@@ -165,4 +197,36 @@ fn a_student_pulls_a_fix_and_resolves_conflicts() {
     let edit = || conflicting.write("raft/src/raft.rs", "// both\n");
     conflicting.update(Some("to end another conflict"), edit);
     assert_eq!(conflicting.run_ok("git show HEAD:raft/src/raft.rs"), "// both\n");
+}
+
+#[test]
+fn a_copy_without_history_takes_two_updates() {
+    let course = Workspace::new("--lab raft");
+    course.git("tag --no-sign v1");
+    let zip = StudentClone::download(&course, "zip");
+    course.update("--lab kvraft");
+    commit_update(&course);
+    course.git("tag --no-sign v2");
+    let template = StudentClone::download(&course, "template");
+    template.write(".github/grading.yml", "# from the platform\n");
+    template.run_ok("git init --initial-branch=work");
+    template.run_ok("git add --all");
+    template.run_ok("git commit --message Copy");
+
+    for (student, wrong, right) in [(&zip, "v2", "v1"), (&template, "v1", "v2")] {
+        let differences = student.connect(wrong).unwrap_err();
+        assert!(differences.starts_with(".handout.json\n"), "{differences}");
+        student.run_ok("git remote remove class");
+        student.connect(right).unwrap();
+    }
+    for file in ["kit/labrt/src/lib.rs", "scripts/lab"] {
+        course.write(file, "fixed\n");
+        commit_update(&course);
+        let compare = format!("git diff --name-only {}", course.git("rev-parse HEAD"));
+        for (student, added) in [(&zip, ""), (&template, ".github/grading.yml\n")] {
+            student.update(None, || panic!("there is a conflict"));
+            assert_eq!(student.run_ok(&compare), format!("{added}raft/src/raft.rs\n"));
+            assert_eq!(student.run_ok("git show HEAD:raft/src/raft.rs"), "// my Raft\n");
+        }
+    }
 }
