@@ -147,8 +147,7 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     print_batch_header(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, LogFolder::new(output), colours);
     let (results, fatal_error) = batch.run(&first_seeds(options, &tests));
-    let is_rebuilt = fatal_error.is_some() && tests.iter().any(|test| test.check_build().is_err());
-    if options.clock() == Clock::Virtual && !is_rebuilt {
+    if options.clock() == Clock::Virtual {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
         store::save(root, target, began, &tests, &results, None, false);
     }

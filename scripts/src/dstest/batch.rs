@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use printing::{escaped, escaped_name};
 use record::FailureKind;
 
@@ -320,7 +320,15 @@ impl<'a> Batch<'a> {
         self.folder.create_log(log)?;
         let again =
             replay::rerun(self.runner, test, run, self.options.verbose, &bundles.absolute());
-        let (again, warning) = again.context("cannot run the seed again")?;
+        let (again, warning) = match again {
+            Ok(again) => again,
+            Err(error) => {
+                self.folder.save_log(&outcome.output, log)?;
+                return Ok(Some(format!(
+                    "this is the log of the run without debug lines: {error}"
+                )));
+            }
+        };
         // If the second run has no result, keep the first log. For example, Ctrl-C may
         // have ended the second run.
         let is_unfinished = again.runs.first().is_none_or(|it| replay::lacks_report(run, it));
