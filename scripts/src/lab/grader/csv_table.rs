@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Result, bail};
 use csv::{QuoteStyle, ReaderBuilder, Terminator, WriterBuilder};
+use unicode_normalization::UnicodeNormalization;
 
 #[derive(Clone, Debug)]
 pub(super) struct Table {
@@ -99,6 +100,11 @@ impl Table {
             &writer.into_inner().expect("the file is in memory"),
         ))
     }
+}
+
+/// Returns a text in Unicode's form NFC. In file names from macOS, `é` may be two characters.
+pub(super) fn composed(text: &str) -> String {
+    if text.is_ascii() { text.to_owned() } else { text.nfc().collect() }
 }
 
 /// Returns the letters and digits of a heading, in lower case.

@@ -48,9 +48,7 @@ impl Column {
     pub(super) fn new(roster: &mut Roster, name: Option<&str>) -> Result<Self> {
         let headings = roster.table.headings();
         let width = headings.len();
-        let needs_maximum = roster.max_points_row.is_some()
-            || headings.iter().any(|it| split_heading(it).is_some() || assignment_of(it).is_some())
-            || has_platform_headings(headings);
+        let needs_maximum = has_platform_maximums(roster) || has_platform_headings(headings);
         let index = match find(headings, name)? {
             Some(index) => index,
             None => add(roster, name.unwrap_or("Grade"))?,
@@ -79,6 +77,13 @@ impl Column {
         }
         Ok(Column { index, title: title(heading).to_owned(), scales })
     }
+}
+
+/// Returns whether the roster gives a maximum in another way than as `Lab 2 [100]`.
+fn has_platform_maximums(roster: &Roster) -> bool {
+    let mut headings = roster.table.headings().iter();
+    roster.max_points_row.is_some()
+        || headings.any(|it| split_heading(it).is_some() || assignment_of(it).is_some())
 }
 
 fn has_platform_headings(headings: &[String]) -> bool {
@@ -125,8 +130,10 @@ fn add(roster: &mut Roster, name: &str) -> Result<usize> {
     if has_platform_headings(headings) && !similar.is_empty() {
         bail!("it has no column {name:?}: --column must name exactly one of {similar:?}");
     }
+    // A platform that has its own place for maximums would not read the one in `Lab 2 [100]`.
+    let has_own_maximum = split_brackets(name).is_some() && !has_platform_maximums(roster);
     ensure!(
-        !has_other_maximums(roster),
+        has_own_maximum || !has_other_maximums(roster),
         "it has no column {name:?}: add an empty one, or --column must name exactly one of {:?}",
         choices(headings)
     );

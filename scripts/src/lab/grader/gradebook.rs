@@ -55,7 +55,9 @@ impl Gradebook {
     /// Enters the grades into a copy of the roster.
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
-        let messages = [matches.unmatched.clone(), matches.team_warnings()].concat();
+        let messages =
+            [matches.unmatched.clone(), matches.team_warnings(), matches.spelling_warnings()]
+                .concat();
         let is_complete = messages.is_empty();
         let mut filled = FilledRoster { table: self.roster.table.clone(), messages, is_complete };
         let title = &self.column.title;

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 
-use super::csv_table::{Table, normalize};
+use super::csv_table::{Table, composed, normalize};
 use super::downloads::{self, CanvasFile, Platform, Student};
 use super::team_names;
 use super::uploads::Upload;
@@ -71,6 +71,9 @@ pub(super) struct Roster {
     /// Each field with the index of its column. One column may have two fields.
     fields: Vec<(Field, usize)>,
     index: BTreeMap<IndexKey, BTreeSet<usize>>,
+    /// The rows of each `Team`, by its [key](team_names::key). The index cannot serve, because it
+    /// ignores the punctuation that distinguishes `1/12` from `11/2`.
+    pub(super) teams: BTreeMap<String, BTreeSet<usize>>,
 }
 
 /// The rows that match one submitter of an upload.
@@ -140,7 +143,19 @@ impl Roster {
         }
         let student_rows = BTreeSet::from_iter(index.values().flatten().copied());
         ensure!(!student_rows.is_empty(), "it has no students");
-        Ok(Roster { table, student_rows, max_points_row, staff_rows, fields, index })
+        let teams = BTreeMap::new();
+        let mut roster =
+            Roster { table, student_rows, max_points_row, staff_rows, fields, index, teams };
+        roster.group_teams();
+        Ok(roster)
+    }
+
+    fn group_teams(&mut self) {
+        for &row in &self.student_rows {
+            if let Some(key) = self.team_name(row).map(team_names::key) {
+                self.teams.entry(key).or_default().insert(row);
+            }
+        }
     }
 
     /// Returns the name and the first id of a student, for messages.
@@ -157,13 +172,9 @@ impl Roster {
     }
 
     /// Returns the rows with the same `Team`, including this one. The name may be doubtful.
-    pub(super) fn teammates(&self, row: usize) -> BTreeSet<usize> {
-        let Some(name) = self.team_name(row) else { return BTreeSet::new() };
-        let key = Some(team_names::key(name));
-        let mut rows = self.student_rows.clone();
-        // The index ignores some punctuation, but `1/12` and `11/2` are different teams.
-        rows.retain(|it| self.team_name(*it).map(team_names::key) == key);
-        rows
+    pub(super) fn teammates(&self, row: usize) -> &BTreeSet<usize> {
+        let team = self.team_name(row).and_then(|name| self.teams.get(&team_names::key(name)));
+        team.unwrap_or(const { &BTreeSet::new() })
     }
 
     /// Returns the owner of each upload, or of each of its submitters on Gradescope.
@@ -197,7 +208,7 @@ impl Roster {
                 (Owner::Missing, _) => on_platform,
                 // The team shares its member's upload anyway, and the platform orders resubmissions.
                 (Owner::Team(rows, _), Owner::Student(row, _))
-                    if rows == self.teammates(*row)
+                    if rows == *self.teammates(*row)
                         && !self.team_name(*row).is_some_and(team_names::is_doubtful) =>
                 {
                     on_platform
@@ -218,8 +229,7 @@ impl Roster {
             (Owner::Missing, None) => self.match_team_or_group(stem),
             (Owner::Missing, Some(&row)) => {
                 // A team may be named after one of its members.
-                let others =
-                    &self.lookup(&[Field::Group, Field::Team], stem) - &self.teammates(row);
+                let others = &self.lookup(&[Field::Group, Field::Team], stem) - self.teammates(row);
                 Owner::from_rows(&rows | &others, None)
             }
             (team, _) => team,
@@ -385,7 +395,9 @@ impl Roster {
 
     fn match_team(&self, field: Field, name: &str) -> Owner {
         let rows = self.lookup(&[field], name);
-        let spellings = BTreeSet::from_iter(rows.iter().map(|row| self.cells(*row, field)));
+        let spellings = BTreeSet::from_iter(
+            rows.iter().map(|row| composed(&self.cells(*row, field).join("\n"))),
+        );
         if spellings.len() == 1 { Owner::Team(rows, None) } else { Owner::from_rows(rows, None) }
     }
 
@@ -460,7 +472,7 @@ fn shared_ids(uploads: &[Upload]) -> BTreeSet<IndexKey> {
 
 /// Removes what a spreadsheet or a platform may change in a value.
 fn index_key(field: Field, text: &str) -> IndexKey {
-    let text = text.trim().to_lowercase();
+    let text = composed(&text.trim().to_lowercase());
     let text = match field {
         Field::File => downloads::archive_stem(&text).unwrap_or(&text).to_owned(),
         // Moodle escapes a group's name as HTML, and then makes it a file name.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::csv_table::composed;
 use super::owners;
 use super::results::{Grade, Results};
 use super::roster::{Owner, Roster};
@@ -60,7 +61,7 @@ impl<'a> Matches<'a> {
                     Owner::Team(members, _) => {
                         for &row in &members {
                             let Candidates { own, team, .. } = &mut rows[row];
-                            let set = if roster.teammates(row) == members { team } else { own };
+                            let set = if *roster.teammates(row) == members { team } else { own };
                             set.insert(latest);
                         }
                     }
@@ -101,7 +102,7 @@ impl<'a> Matches<'a> {
                     self.uploads[at].name
                 ));
             }
-            for teammate in self.roster.teammates(row) {
+            for &teammate in self.roster.teammates(row) {
                 let teammate = &self.rows[teammate];
                 all.extend(&teammate.own | &teammate.team);
                 uncertain.extend(&teammate.uncertain);
@@ -151,10 +152,8 @@ impl<'a> Matches<'a> {
             let mut points = Vec::new();
             let mut of_members = BTreeSet::new();
             let mut unused = self.rows[row].team.clone();
-            for member in members {
-                if let Match::Own(grade) | Match::Shared(grade, _) = self.get(member) {
-                    points.push(grade.points);
-                }
+            for &member in members {
+                points.extend(self.points(member));
                 let own = &self.rows[member].own;
                 of_members.extend(own);
                 unused.retain(|at| !own.is_empty() && !own.contains(at));
@@ -175,6 +174,40 @@ impl<'a> Matches<'a> {
             }
         }
         warnings
+    }
+
+    /// Returns a warning for each set of teams with similar names and different grades. They may
+    /// be one team, but only the instructor can know.
+    pub(super) fn spelling_warnings(&self) -> Vec<String> {
+        let mut similar: BTreeMap<String, Vec<&BTreeSet<usize>>> = BTreeMap::new();
+        for (key, members) in &self.roster.teams {
+            similar.entry(team_names::similarity_key(key)).or_default().push(members);
+        }
+        let mut warnings = Vec::new();
+        for teams in similar.values().filter(|teams| teams.len() > 1) {
+            let rows = Vec::from_iter(teams.iter().copied().flatten().copied());
+            let points = self.points(rows[0]);
+            if rows.iter().all(|row| self.has_doubtful_team(*row))
+                || rows.iter().all(|row| self.points(*row) == points)
+            {
+                continue;
+            }
+            let names = teams.iter().filter_map(|team| self.roster.team_name(*team.first()?));
+            let names = Vec::from_iter(names.map(|name| format!("{:?}", composed(name))));
+            warnings.push(format!(
+                "warning: the teams {} have similar names, but get different grades: use one \
+                 spelling if they are one team, or else rename one",
+                names.join(" and ")
+            ));
+        }
+        warnings
+    }
+
+    fn points(&self, row: usize) -> Option<f64> {
+        match self.get(row) {
+            Match::Own(grade) | Match::Shared(grade, _) => Some(grade.points),
+            Match::NoUpload | Match::Unclear(_) => None,
+        }
     }
 
     /// Returns whether a row's `Team` may be a placeholder. An upload with that name, such as

@@ -1,6 +1,8 @@
-//! Distinguishes the name of a team from a placeholder in a roster's column `Team`.
+//! Compares the names in a roster's column `Team`, and distinguishes them from placeholders.
 
-use super::csv_table::normalize;
+use unicode_normalization::UnicodeNormalization;
+
+use super::csv_table::{composed, normalize};
 
 /// What instructors write for a student who has no team, in lower case.
 const NO_TEAM_VALUES: &[&str] = &[
@@ -23,7 +25,31 @@ const NO_TEAM_VALUES: &[&str] = &[
 /// Returns the same text for the spellings of one team, such as `Red` and `red.`, or `1` and `1.0`.
 pub(super) fn key(name: &str) -> String {
     let name = name.trim_end_matches('.').trim_end_matches(".0");
-    Vec::from_iter(name.split_whitespace()).join(" ").to_lowercase()
+    composed(&Vec::from_iter(name.split_whitespace()).join(" ").to_lowercase())
+}
+
+/// Returns the same text for [keys](key) that differ only in spaces, punctuation, accents or leading
+/// zeros. Each number stays separate, because `1/12` and `11/2` are not similar.
+pub(super) fn similarity_key(key: &str) -> String {
+    let characters = Vec::from_iter(key.nfkd());
+    let mut result = String::new();
+    for run in characters.chunk_by(|one, next| one.is_numeric() && next.is_numeric()) {
+        if run[0].is_numeric() {
+            result += &format!("({})", String::from_iter(run).trim_start_matches('0'));
+        } else if is_letter_or_emoji(run[0]) {
+            result.push(run[0]);
+        }
+    }
+    result
+}
+
+fn is_letter_or_emoji(character: char) -> bool {
+    match character {
+        // Unicode counts these apostrophes as letters.
+        'ʻ' | 'ʼ' => false,
+        '\u{2300}'..='\u{2bff}' | '\u{1f000}'..='\u{1faff}' => true,
+        _ => character.is_alphabetic(),
+    }
 }
 
 /// Returns whether a value means the same as an empty cell.

@@ -140,6 +140,7 @@ fn a_column_is_found_without_its_maximum_or_added_to_a_plain_file() {
     ] {
         class.assert_fills(&["--column", "Lab"], 0, sheet);
     }
+    class.assert_fills(&["--column", "Lab 2 [100]"], 0, "ID,Lab 1 [50]<,Lab 2 [100]>\n7,40<,50>\n");
     class.assert_fills(&[], 0, "ID,Grade [100]\n7,<50>\n");
     class.assert_fills(&[], 0, "ID,Name,Max Points<,Grade>\n7,Ann,100<,50>\n");
     class.assert_fills(&[], 1, "ID,Max Points<,Grade>\n8,100<,>\n7,<,>\n");
@@ -157,6 +158,7 @@ fn a_similar_column_or_a_maximum_gets_no_grades() {
         ("Lab 1 [50]", "Lab 2", r#"["Lab 1 [50]"]"#),
         ("Quiz,Max Points", "Lab 2", r#"["Quiz"]"#),
         ("Max Points,Grade", "Lab 2", r#"["Grade"]"#),
+        ("Max Points,Grade", "Lab 2 [100]", r#"["Grade"]"#),
         ("Max Points", "max points", "is for maximums"),
         ("Lab,Lab - Max Points", "Lab - Max Points", "is for maximums"),
     ] {
@@ -182,6 +184,42 @@ fn the_same_flag_gives_a_team_one_grade() {
     class.assert_fills(&["--same", "a", "b"], 1, sheet);
     let options = ["--same", "a", "Red", "--same", "b", "Red"];
     class.assert_fills(&options, 0, &sheet.replace("30", "20"));
+}
+
+#[test]
+fn similar_team_names_are_reported_if_their_grades_differ() {
+    let files = [("a.zip", "10"), ("b.zip", "30"), ("c.zip", "10")];
+    let class = Class::new(&files);
+    for (one, other, status) in [
+        ("Team 1", "Team1", 1),
+        ("02", "2", 1),
+        ("1.02", "1/2", 1),
+        ("red-fox", "Red fox", 1),
+        ("Ann's", "Ann’s", 1),
+        ("Ann's", "Annʼs", 1),
+        ("Café", "Cafe", 1),
+        ("1/12", "11/2", 0),
+        ("1-2", "12", 0),
+        ("10", "1", 0),
+        ("Team 0", "Team", 0),
+        ("Team 🦀", "Team 🐍", 0),
+        ("TBA", "T.B.A.", 0),
+    ] {
+        let start = format!("ID,Team,Grade\na,{one},<10>");
+        class.assert_fills(&[], status, &format!("{start}\nb,{other},<30>\nc,,<10>\n"));
+        class.assert_fills(&[], status, &format!("{start}\nb,,<30>\nc,,<10>\nd,{other},\n"));
+        class.assert_fills(&[], 0, &format!("{start}\nb,,<30>\nc,{other},<10>\n"));
+    }
+    let messages = fill(&[&files], "ID,Team\na,Team 1\nb,Team1\nc,", &[]).messages;
+    assert!(messages.iter().any(|it| it.contains(r#""Team 1" and "Team1""#)), "{messages:?}");
+}
+
+#[test]
+fn composed_and_decomposed_accents_are_one_team() {
+    for upload in ["a.zip", "Caf\u{e9}.zip", "Cafe\u{301}.zip"] {
+        let sheet = "ID,Team,Grade\na,Caf\u{e9},<10>\nb,Cafe\u{301},<10>\n";
+        Class::new(&[(upload, "10")]).assert_fills(&[], 0, sheet);
+    }
 }
 
 #[test]
