@@ -25,6 +25,7 @@
 //! |---|---|
 //! | `chapter` | finds the commands in a chapter, and replaces their output |
 //! | `code_blocks` | finds the fenced code blocks of a page |
+//! | `elision` | shortens a new output in the same places as the old one |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
 //! | `shell_comments` | finds commands that cannot be pasted into zsh |
@@ -32,6 +33,7 @@
 
 mod chapter;
 mod code_blocks;
+mod elision;
 mod links;
 mod output;
 mod shell_comments;
@@ -61,7 +63,7 @@ struct Options {
     chapters: Vec<String>,
 
     /// If a command prints something else than the text says, write the real output into
-    /// the chapter.
+    /// the chapter. Its lines `...` stay.
     #[arg(long)]
     write: bool,
 }
@@ -131,10 +133,16 @@ fn run(options: &Options) -> Result<usize> {
         }
         let Err(difference) = output::compare(&example.output, &printed) else { continue };
         if options.write {
+            let renewed = elision::renew(&example.output, &printed);
+            if output::compare(&renewed, &printed).is_err() {
+                report("cannot keep the lines `...`, so edit the text yourself\nit printed");
+                wrong.push(location);
+                continue;
+            }
             printing::error_line!("{location}: new output");
             let chapter = chapters.iter_mut().find(|chapter| chapter.path == example.chapter);
             let chapter = chapter.expect("the example is from a chapter");
-            chapter.replace_output(&example, output::abridge(&printed));
+            chapter.replace_output(&example, renewed);
             // Write now, so that an interruption does not lose the output.
             chapter.write(&root)?;
         } else {

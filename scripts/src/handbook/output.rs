@@ -13,10 +13,10 @@
 //! matching test, and the tester's remarks about long tests.
 
 /// On a line of its own, matches any number of lines.
-const LINES_WILDCARD: &str = "...";
+pub(super) const LINES_WILDCARD: &str = "...";
 
 /// At the start or end of a line, matches any text.
-const TEXT_WILDCARD: char = '…';
+pub(super) const TEXT_WILDCARD: char = '…';
 
 /// The number of characters after which `abridge` truncates a line.
 const MAX_LINE_CHARS: usize = 170;
@@ -106,7 +106,7 @@ fn max_list_lines(line: &str) -> Option<usize> {
 
 /// Truncates a long line after a word, and libtest's result before the count of filtered tests,
 /// which each new test changes.
-fn truncate_line(line: &str) -> String {
+pub(super) fn truncate_line(line: &str) -> String {
     if let Some((counts, _)) = line.split_once("0 measured; ") {
         return format!("{counts}{TEXT_WILDCARD}");
     }
@@ -151,7 +151,7 @@ pub(crate) fn compare(text: &str, output: &str) -> Result<(), String> {
 }
 
 /// Returns whether a line of the text matches a line of the output.
-fn line_matches(line: &str, printed: &str) -> bool {
+pub(super) fn line_matches(line: &str, printed: &str) -> bool {
     let known = line.trim_matches(TEXT_WILDCARD);
     match (line.starts_with(TEXT_WILDCARD), line.ends_with(TEXT_WILDCARD)) {
         (true, true) => printed.contains(known),
@@ -188,7 +188,7 @@ fn normalized_lines(text: &str) -> Vec<String> {
 }
 
 /// Replaces each number in a line by `#`, except for counts, and several spaces by one.
-fn mask_numbers(line: &str) -> String {
+pub(super) fn mask_numbers(line: &str) -> String {
     let line = line.split_whitespace().collect::<Vec<_>>().join(" ");
     let mut result = String::new();
     let mut rest = &*line;
