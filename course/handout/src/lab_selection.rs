@@ -25,7 +25,13 @@ impl Handout {
 
     /// Returns the parts of the workspace, in the order of the course.
     pub fn parts(&self) -> impl Iterator<Item = &'static Part> {
-        self.labs.iter().flat_map(|lab| self.edition.parts_of(lab))
+        let mut parts = Vec::from_iter(self.labs.iter().flat_map(|lab| self.edition.parts_of(lab)));
+        // Two labs may alternate: kvraft1's 4B comes between rsm's 4A and 4C. The repository's own
+        // tags are from different years, so they give no order.
+        if self.edition.handouts.is_some() {
+            parts.sort_by_key(|part| (part.lab.is_extra, part.tag));
+        }
+        parts.into_iter()
     }
 
     pub(crate) fn has_lab(&self, package: &str) -> bool {

@@ -32,7 +32,7 @@ use crate::runner::names::{is_required_torture, needs_real_clock};
 use crate::runner::workspace::Test;
 use crate::{root, stdout};
 pub(super) use next_step::{Step, UnprovenFix};
-use part::{Part, parts_of};
+use part::{Part, first_parts, parts_of};
 
 /// The state of a workspace.
 pub(super) struct Progress {
@@ -74,9 +74,9 @@ impl Progress {
         let parts = parts_of(handout, root, &sources, &batches);
         let mut progress = Progress { parts, suites: Vec::new(), batches, sources, skipped };
         progress.collect_failed_twins();
-        for in_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
-            if in_lab[0].is_finished() && !in_lab[0].is_solved {
-                progress.suites.push(progress.torture_suite(handout.edition, root, &in_lab[0]));
+        for first in first_parts(&progress.parts) {
+            if first.is_finished() && !first.is_solved {
+                progress.suites.push(progress.torture_suite(handout.edition, root, first));
             }
         }
         progress
@@ -181,19 +181,26 @@ impl Progress {
     }
 
     pub(super) fn packages(&self) -> Vec<String> {
-        let mut packages = Vec::from_iter(self.parts.iter().map(|part| part.package.clone()));
-        packages.dedup();
-        packages
+        first_parts(&self.parts).map(|part| part.package.clone()).collect()
     }
 
     pub(super) fn next_package(&self) -> Option<&str> {
         self.next_part().map(|part| part.package.as_str())
     }
 
-    /// Returns the tests of a lab's finished parts, and those of the part after them.
+    /// Returns the tests of a lab's finished parts, and those of the part after them. That part waits
+    /// if the course puts an unfinished part of a different lab before it.
     pub(super) fn unlocked_tests(&self, package: &str) -> Vec<&TestHistory> {
         let mut tests = Vec::new();
-        for part in self.parts.iter().filter(|part| part.package == package) {
+        let mut is_waiting = false;
+        for part in self.parts.iter().skip_while(|part| part.package != package) {
+            if part.package != package {
+                is_waiting |= !part.is_finished();
+                continue;
+            }
+            if is_waiting && !part.is_finished() {
+                break;
+            }
             tests.extend(if part.has_pending_twins() { &part.twins } else { &part.tests });
             if !part.is_done() {
                 break;

@@ -110,6 +110,14 @@ fn a_workspace_has_only_what_its_student_needs() {
 }
 
 #[test]
+fn the_readme_has_the_parts_in_the_order_of_the_course() {
+    let readme = Workspace::new("--year 2026").read("README.md");
+    let parts = ["mapreduce MR", "raft 3D", "rsm 4A", "kvraft1 4B", "rsm 4C", "kvraft1 4C"];
+    let rows = parts.map(|part| readme.find(&format!("| `cargo test -p {part}`")).expect(part));
+    assert!(rows.is_sorted(), "{readme}");
+}
+
+#[test]
 fn the_pages_of_2026_have_its_output_and_its_packages() {
     let workspace = Workspace::new("--year 2026");
     let line = "\n  ... Passed --  time 31.7s #peers 5 #RPCs   948 #Ops   56\n";

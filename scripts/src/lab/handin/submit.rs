@@ -93,11 +93,11 @@ fn pack(
 fn resolve_labs(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
     let lower = name.to_ascii_lowercase();
     let tag = lower.strip_prefix("lab").unwrap_or(&lower);
-    let is_it = |part: &&Part| {
+    let is_it = |part: &Part| {
         [part.tag, part.filter(), &part.tag[..1]].iter().any(|is| is.eq_ignore_ascii_case(tag))
     };
-    let mut labs: Vec<&Lab> = handout.parts().filter(is_it).map(|part| part.lab).collect();
-    labs.dedup();
+    let mut labs = handout.labs.clone();
+    labs.retain(|lab| handout.edition.parts_of(lab).any(is_it));
     if !labs.is_empty() {
         return Ok((format!("lab{tag}"), labs));
     }

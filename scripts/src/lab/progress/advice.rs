@@ -8,7 +8,7 @@ use record::batch::{Failure, MANY_SEEDS};
 use record::{FailureKind, name};
 
 use super::next_step::failures;
-use super::{Part, Progress, Step, Suite, SuiteKind, UnprovenFix};
+use super::{Part, Progress, Step, Suite, SuiteKind, UnprovenFix, first_parts};
 use crate::past_runs::{REAL_TIME_RUNS_FOR_FIX, TestHistory};
 use crate::plural::pluralize;
 
@@ -48,12 +48,10 @@ impl Progress {
     /// a skipped test.
     fn earlier_failure_notes(&self, current: Option<&Lab>) -> String {
         let mut text = String::new();
-        let mut is_earlier = true;
-        for in_lab in self.parts.chunk_by(|one, next| one.lab == next.lab) {
-            let Part { lab, package, .. } = &in_lab[0];
-            is_earlier &= current != Some(lab);
+        let earlier = self.parts.iter().take_while(|part| current != Some(part.lab));
+        for Part { lab, package, .. } in first_parts(&self.parts) {
             let is_below = current.is_some_and(|it| it.builds_on.contains(&lab.package));
-            let own = in_lab.iter().filter(|_| is_earlier).flat_map(|part| &part.tests);
+            let own = earlier.clone().filter(|part| part.lab == *lab).flat_map(|part| &part.tests);
             let suites = self.suites.iter().filter(|suite| suite.lab == *lab);
             // A student may leave out a lab that the current one does not need.
             let own = own.filter(|test| is_below || !test.fails_with(FailureKind::Todo));

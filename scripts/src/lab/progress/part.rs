@@ -1,5 +1,6 @@
 //! The parts of a workspace's labs, each with the results of its tests.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use handout::contents::Handout;
@@ -81,6 +82,12 @@ pub(super) fn parts_of(
         });
     }
     parts
+}
+
+/// Returns the first part of each lab. The parts of a lab need not be adjacent.
+pub(super) fn first_parts(parts: &[Part]) -> impl Iterator<Item = &Part> {
+    let mut seen = BTreeSet::new();
+    parts.iter().filter(move |part| seen.insert(part.lab.package))
 }
 
 impl Part {

@@ -15,17 +15,17 @@ use crate::runner::workspace::Test;
 pub(super) fn status_table(progress: &Progress) -> String {
     let mut text =
         format!("{:<24} {:<13} {:<16} {:<6} RPCs\n", "part", "passed tests", "passed runs", "time");
-    for in_lab in progress.parts.chunk_by(|one, next| one.lab == next.lab) {
-        let first = &in_lab[0];
+    for (at, part) in progress.parts.iter().enumerate() {
+        let ends_lab = progress.parts[at + 1..].iter().all(|later| later.lab != part.lab);
         let mut extra = Vec::new();
-        if !first.is_solved {
+        if ends_lab && !part.is_solved {
             let is_twin = |test: &Test| test.name_suffix() == name::TWIN;
-            extra.push(first.extra_row(name::TWIN, is_twin, progress));
+            extra.push(part.extra_row(name::TWIN, is_twin, progress));
             extra.retain(|twins| !twins.tests.is_empty());
             let tag = format!("_{}", name::TORTURE);
-            extra.push(first.extra_row(&tag, is_required_torture, progress));
+            extra.push(part.extra_row(&tag, is_required_torture, progress));
         }
-        for part in in_lab.iter().chain(&extra) {
+        for part in [part].into_iter().chain(&extra) {
             let _ = writeln!(text, "{:<24} {}", part.name(), part.format_status());
         }
     }

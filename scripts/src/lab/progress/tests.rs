@@ -105,6 +105,28 @@ fn the_next_step_names_the_first_test_that_fails() {
 }
 
 #[test]
+fn the_parts_of_two_labs_alternate_as_in_the_course() {
+    let folder = tempfile::tempdir().unwrap();
+    for year in [2025, 2026] {
+        let edition = Edition::of(year).unwrap();
+        let labs = edition.choose(&["kvraft1".to_owned()]).unwrap();
+        let handout = Handout { edition, labs, solved: vec!["kvsrv1", "raft"] };
+        let mut batches = passing_batches(&handout, "4A");
+        batches.push(one_run("rsm", "snapshot_4C", Some("not written yet")));
+        let after_4a = progress(&handout, folder.path(), &batches);
+        let text = after_4a.advice();
+        assert!(text.starts_with("next:") && text.contains("-p kvraft1 4B"), "{text}");
+        assert!(after_4a.unlocked_tests("rsm").iter().all(|it| it.name.ends_with("4A")));
+        assert_eq!(after_4a.packages(), ["kvsrv1", "raft", "rsm", "kvraft1"]);
+        assert_eq!(status_table(&after_4a).matches("rsm _X").count(), 1);
+
+        batches.extend(passing_batches(&handout, "4B"));
+        let text = progress(&handout, folder.path(), &batches).advice();
+        assert!(text.contains("-p rsm 4C"), "{text}");
+    }
+}
+
+#[test]
 fn a_skip_holds_for_one_part_and_fresh_failures_come_first() {
     let folder = tempfile::tempdir().unwrap();
     let edition = Edition::of(2023).unwrap();
