@@ -41,9 +41,10 @@ macro_rules! thread_local {
             $(#[$attribute])*
             // As in std, the key is a constant, because an `impl` block cannot have a static.
             $visibility const $name: $crate::thread::LocalKey<$type> =
-                $crate::thread::LocalKey::new(|| $init).with_identity({
-                    static IDENTITY: u8 = 0;
-                    &IDENTITY
+                $crate::thread::LocalKey::new(|| $init).with_address(|| {
+                    // A linker may merge equal read-only statics, but never writable ones.
+                    static mut IDENTITY: u8 = 0;
+                    (&raw const IDENTITY).addr()
                 });
         )*
     };
@@ -54,8 +55,16 @@ macro_rules! thread_local {
 /// when it ends.
 pub struct LocalKey<T: 'static> {
     init: fn() -> T,
-    /// A static whose address identifies the key. A constant has no unique address of its own.
-    identity: Option<&'static u8>,
+    identity: Identity,
+}
+
+/// The address that identifies a key. A constant has no unique address of its own.
+#[derive(Clone, Copy)]
+enum Identity {
+    OwnAddress,
+    ReadOnly(&'static u8),
+    /// A function, because before Rust 1.90 a constant cannot refer to a writable static.
+    Writable(fn() -> usize),
 }
 
 /// The error of [`LocalKey::try_with`]: the thread is ending and has already
@@ -84,17 +93,28 @@ impl<T: 'static> LocalKey<T> {
     /// Creates a key; for the macro.
     #[doc(hidden)]
     pub const fn new(init: fn() -> T) -> Self {
-        LocalKey { init, identity: None }
+        LocalKey { init, identity: Identity::OwnAddress }
     }
 
     /// Makes all copies of a key share their values; for the macro.
     #[doc(hidden)]
+    pub const fn with_address(self, address: fn() -> usize) -> Self {
+        LocalKey { identity: Identity::Writable(address), ..self }
+    }
+
+    /// Like `with_address`, but a linker may merge two such identities.
+    #[doc(hidden)]
+    #[deprecated = "use the macro `thread_local!`"]
     pub const fn with_identity(self, identity: &'static u8) -> Self {
-        LocalKey { identity: Some(identity), ..self }
+        LocalKey { identity: Identity::ReadOnly(identity), ..self }
     }
 
     fn address(&'static self) -> usize {
-        self.identity.map_or(ptr::from_ref(self).addr(), |it| ptr::from_ref(it).addr())
+        match self.identity {
+            Identity::OwnAddress => ptr::from_ref(self).addr(),
+            Identity::ReadOnly(byte) => ptr::from_ref(byte).addr(),
+            Identity::Writable(address) => address(),
+        }
     }
 
     /// Calls `body` with the value of the calling thread.
