@@ -56,8 +56,8 @@ impl Timestamps {
         let is_edited = self.sources.iter().any(|(file, time)| modified_time(file) != *time);
         if is_edited && executable_dep_infos(&self.binary, &self.labs) != self.dep_infos {
             return Err(io::Error::other(
-                "the code was edited and rebuilt while its tests were running, so this batch does \
-                 not count; run it again",
+                "the code was edited and rebuilt while its tests were running, so this batch \
+                 ends early; run it again",
             ));
         }
         Ok(())
