@@ -144,7 +144,7 @@ impl<'a> Matches<'a> {
     pub(super) fn team_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         for &row in &self.roster.student_rows {
-            let Some(team) = self.roster.team_name(row) else { continue };
+            let Some(team) = self.roster.team_name(row).map(composed) else { continue };
             let members = self.roster.teammates(row);
             if members.first() != Some(&row) || self.has_doubtful_team(row) {
                 continue;

@@ -31,7 +31,7 @@ pub(super) fn key(name: &str) -> String {
 /// Returns the same text for [keys](key) that differ only in spaces, punctuation, accents or leading
 /// zeros. Each number stays separate, because `1/12` and `11/2` are not similar.
 pub(super) fn similarity_key(key: &str) -> String {
-    let characters = Vec::from_iter(key.nfkd());
+    let characters = Vec::from_iter(key.nfkd().map(base_letter));
     let mut result = String::new();
     for run in characters.chunk_by(|one, next| one.is_numeric() && next.is_numeric()) {
         if run[0].is_numeric() {
@@ -41,6 +41,17 @@ pub(super) fn similarity_key(key: &str) -> String {
         }
     }
     result
+}
+
+/// Simplifies the letters that Unicode does not split into a base letter and an accent.
+fn base_letter(letter: char) -> char {
+    match letter {
+        'đ' => 'd',
+        'ı' => 'i',
+        'ł' => 'l',
+        'ø' => 'o',
+        _ => letter,
+    }
 }
 
 fn is_letter_or_emoji(character: char) -> bool {

@@ -198,6 +198,7 @@ fn similar_team_names_are_reported_if_their_grades_differ() {
         ("Ann's", "Ann’s", 1),
         ("Ann's", "Annʼs", 1),
         ("Café", "Cafe", 1),
+        ("Łódź", "Lodz", 1),
         ("1/12", "11/2", 0),
         ("1-2", "12", 0),
         ("10", "1", 0),
