@@ -141,7 +141,7 @@ fn replicas_agree(
     let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
         Some((equal, _)) if equal + 1 == *index => {
-            text += "; this is the first compared index that differs"
+            text += "; this is the first compared index that differs";
         }
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
         None => {}
