@@ -160,3 +160,14 @@ script!(a_leader_may_save_its_own_entries_late: FIRST, "S0 T1 v0 L [1,1,1]; S0 r
 script!(what_all_have_may_be_committed: FIRST, SECOND, "S2 T2 v1 [1,1]; S1 T2 v1 L [1,1] c2" =>);
 script!(a_follower_may_count_itself: FIRST, "S1 T1 v0 [1,1] c2" =>);
 script!(a_conflict_may_only_shorten: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, "S0 T2 [1,1]" =>);
+
+#[test]
+fn the_message_for_tools_also_suspects_the_request() {
+    let script = format!("{FIRST}; S1 T1 v0 [1]");
+    let run = || tester::test("Test: a script", move |ctx| play(ctx, &script));
+    let report = std::env::temp_dir().join(format!("raft-suspects-{}.jsonl", std::process::id()));
+    let Some(_) = ChildTest::new().env("LAB_REPORT", &report).run(run) else { return };
+    let line = std::fs::read_to_string(&report).unwrap();
+    std::fs::remove_file(report).unwrap();
+    assert!(line.contains("S1 either obeys a wrong request, or breaks rule 3 of"), "{line}");
+}

@@ -253,6 +253,7 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
         for (name, check) in &self.rules.checks {
             if let Err(mut broken) = check(&self.rules.shared_state, step, &servers) {
                 broken.0.load_site = load_site;
+                broken.0.obeys_request = (self.rules.obeys_request)(step);
                 broken.0.cause = (self.rules.find_cause)(&self.rules.shared_state, step, &servers);
                 return Err(StopReason::Broken(name, broken));
             }

@@ -179,13 +179,14 @@ impl State {
 }
 
 fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
-    // A replay must fail with the same message and location, even if it knows more of the cause.
-    let message = headline(rule, &symptom.0);
-    let check = symptom.0.origin.lock_site.map(location);
+    let (message, check) = message_and_location(rule, &symptom.0);
     let (rule, Broken(broken)) = root_cause(rule, symptom);
     let origin = &broken.origin;
     let breach = to_breach(rule, &broken);
     let mut lines = violation_lines(rule, &broken);
+    if !labrt::trace::is_recorded() {
+        lines[0].clone_from(&message);
+    }
     lines.push(VIEW_CAVEAT.to_owned());
     if let Some(alternative) = &broken.alternative {
         context.hint(describe_alternative(alternative));
@@ -205,6 +206,22 @@ fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
     let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.server_id]);
     finding.check = check;
     crate::raise(finding, message);
+}
+
+/// Returns what a run knows without the contents of its requests. A replay knows more, but it must
+/// fail with the same message and location.
+fn message_and_location(rule: &str, symptom: &Violation) -> (String, Option<String>) {
+    let Violation { text, blame, origin, obeys_request, .. } = symptom;
+    if !obeys_request && let Some((rule, Broken(cause))) = &symptom.cause {
+        return message_and_location(rule, cause);
+    }
+    let message = if *obeys_request && *blame == Blame::Step {
+        let name = rule_name(rule);
+        format!("S{} either obeys a wrong request, or breaks {name}: {text}", origin.server_id)
+    } else {
+        headline(rule, symptom)
+    };
+    (message, origin.lock_site.map(location))
 }
 
 /// Returns the cause of a violation with a line about its consequence, or else the violation itself.
@@ -241,11 +258,15 @@ fn to_breach(rule: &str, broken: &Violation) -> Breach {
     breach
 }
 
-fn headline(rule: &str, Violation { text, blame, origin, .. }: &Violation) -> String {
-    let name = match handbook::parse_rule(rule) {
+fn rule_name(rule: &str) -> String {
+    match handbook::parse_rule(rule) {
         Some(rule) => format!("rule {} of {}", rule.number, handbook::chapter_path(&rule)),
         None => format!("the rule that {rule}"),
-    };
+    }
+}
+
+fn headline(rule: &str, Violation { text, blame, origin, .. }: &Violation) -> String {
+    let name = rule_name(rule);
     match blame {
         Blame::Step | Blame::Request => format!("S{} breaks {name}: {text}", origin.server_id),
         Blame::RuleOnly => format!("{name} is broken: {text}"),
