@@ -105,7 +105,13 @@ impl Session<'_> {
                 save(player, &with_refusals_allowed(source)?, &name, replace)
             }
             (Request::Play { .. } | Request::Save { .. }, _) => Ok(self.build_result()),
-            (Request::Rebuild, _) => self.build().map(|()| self.build_result()),
+            (Request::Rebuild, _) => {
+                // After an error in Cargo.toml too, no click may run the old code.
+                if let Err(error) = self.build() {
+                    self.compile_errors = format!("{error:#}");
+                }
+                Ok(self.build_result())
+            }
             (Request::ReadFile, _) => {
                 // If the file is gone or was a pipe, the page keeps the lines that it has.
                 let file = self

@@ -135,7 +135,14 @@ export async function rebuild() {
   showPicture();
   say("Building…");
   await ask("rebuild");
-  await load(isFile(state.lines) ? await readFile() : state.lines, state.stepIndex);
+  const oldFile = START.lines;
+  try {
+    await load(isFile(state.lines) ? await readFile() : state.lines, state.stepIndex);
+  } catch (error) {
+    // After a typo in the file, the old lines stay. The next rebuild must read the file again.
+    if (state.lines.join("\n") === oldFile.join("\n")) START.lines = oldFile;
+    throw error;
+  }
   if (!endOf().stop) say("Rebuilt and replayed. All lines pass.");
 }
 
