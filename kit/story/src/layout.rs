@@ -167,37 +167,52 @@ pub(crate) fn collapse(field: &str) -> String {
     text
 }
 
-/// Breaks a line at spaces outside of strings: between servers, before a reply or a remark, or
-/// else after a field, unless that leaves half of the line empty.
-fn wrap(mut text: &str, width: usize) -> Vec<&str> {
-    let mut lines = Vec::new();
-    while let Some((limit, _)) = text.char_indices().nth(width) {
-        let mut scanned = 0;
-        let (line, rest) = printing::break_line(text, width, |at| {
-            while let Some(offset) = text.get(scanned..at).and_then(|part| part.find('"')) {
-                scanned += offset + string_at(&text[scanned + offset..]).map_or(1, str::len);
+/// Splits off the first line of a text. It ends before a reply or a remark, or else after a field,
+/// unless that leaves half of it empty. A word or a source location may exceed the width.
+fn first_line(text: &str, width: usize) -> (&str, &str) {
+    let Some((limit, _)) = text.char_indices().nth(width) else { return (text, "") };
+    let (mut string_end, mut depth, mut best) = (0, 0, None);
+    for (at, character) in text.char_indices() {
+        if at > limit && best.is_some() {
+            break;
+        }
+        let (before, after) = text.split_at(at);
+        let is_outside = at >= string_end;
+        match character {
+            '"' if is_outside => string_end = at + string_at(after).map_or(1, str::len),
+            '[' | '{' | '(' if is_outside => depth += 1,
+            ']' | '}' | ')' if is_outside => depth -= 1,
+            ' ' if can_break(before, after) => {
+                let starts_clause = before.ends_with(';') || after[1..].starts_with(['⇒', '(']);
+                let ends_field = before.ends_with(',');
+                let rank = (is_outside, 2 * at > limit, Reverse(depth), starts_clause, ends_field);
+                best = best.max(Some((rank, at)));
             }
-            let before = &text[..at];
-            let is_in_string = at < scanned;
-            if is_in_string || before.ends_with('⇒') {
-                return None;
-            }
-            let starts_clause = text[at + 1..].starts_with(['⇒', '(']);
-            Some((2 * at > limit, before.ends_with(';'), starts_clause, before.ends_with(',')))
-        });
-        lines.push(line);
-        text = rest;
+            _ => {}
+        }
     }
-    lines.push(text);
-    lines
+    best.map_or((text, ""), |(_, at)| (text[..at].trim_end(), text[at..].trim_start()))
+}
+
+/// A location stays with its function, as in "raft.rs:12 in `start`", and an arrow with its value.
+fn can_break(before: &str, after: &str) -> bool {
+    let is_in_location =
+        after.starts_with(" in `") || before.ends_with(" in") && after.starts_with(" `");
+    !is_in_location && !before.trim().is_empty() && !before.ends_with(['⇒', '→'])
+}
+
+fn wrap(text: &str, width: usize) -> Vec<String> {
+    wrap_after("", text, 0, width)
 }
 
 /// Wraps a text that follows `head`, and indents the later lines by `margin`.
-pub(crate) fn wrap_after(head: &str, text: &str, margin: usize, width: usize) -> Vec<String> {
+pub(crate) fn wrap_after(head: &str, mut text: &str, margin: usize, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
-    for line in wrap(text, width - margin) {
+    while lines.is_empty() || !text.is_empty() {
         let indent = if lines.is_empty() { head.to_owned() } else { " ".repeat(margin) };
+        let (line, rest) = first_line(text, width.saturating_sub(indent.chars().count()));
         lines.push(indent + line);
+        text = rest;
     }
     lines
 }
@@ -240,6 +255,7 @@ mod tests {
     fn a_line_breaks_outside_of_strings_if_it_can() {
         assert_eq!(wrap(r#"é é "a b c" d"#, 9), ["é é", r#""a b c" d"#]);
         assert_eq!(wrap("S0: abcd (x:1); S1: b (x:2)", 16), ["S0: abcd (x:1);", "S1: b (x:2)"]);
-        assert_eq!(wrap("ééééé", 2), ["éé", "éé", "é"]);
+        assert_eq!(wrap("ééééé é", 2), ["ééééé", "é"]);
+        assert_eq!(wrap("sent at a.rs:1 in `f`", 18), ["sent at", "a.rs:1 in `f`"]);
     }
 }
