@@ -8,39 +8,9 @@
 //!
 //! # Where to start
 //!
-//! 1. Read Lamport, *Paxos Made Simple*, up to section 2.3. Find out what an acceptor must
-//!    remember, and which value a proposer may propose.
-//! 2. Read `paxos.rs` from top to bottom. Comments such as `Your data here` and `Your code
-//!    here`, and each `todo!`, mark what you write.
-//! 3. Let one peer agree on one instance with the others: `cargo test -p paxos basic_3A`.
-//!    Each failure names the first `todo!` that the test has reached.
-//! 4. Write `done`, `min` and `max`, and free the memory of old instances: `cargo test -p
-//!    paxos forget`.
-//! 5. Run all tests: `cargo test -p paxos 3A`. Then run them with many seeds. Some mistakes
-//!    show only with rare timing, and each seed gives a different timing:
-//!    `LAB_RUNS=100 cargo test -p paxos 3A`.
-//!
-//! # One instance
-//!
-//! Each peer has two roles: it proposes values, and it votes for proposals. A proposer works in
-//! rounds, and each round has a number.
-//!
-//! 1. *Prepare*: the proposer asks all peers for a promise. A peer that promises will reject
-//!    all lower numbers from now on. Its reply also contains the proposal that it has accepted
-//!    last, if there is one.
-//! 2. *Accept*: if a majority has promised, the proposer asks all peers to accept a value.
-//!    Section 2.2 of the paper says which value this must be.
-//! 3. *Decided*: if a majority has accepted, the value is decided, and the proposer tells all
-//!    peers.
-//!
-//! If a proposer gets no majority, it begins another round, with a higher number.
-//!
-//! * Two rounds must never have the same number, also if different peers begin them.
-//! * A peer calls its own acceptor directly, and not through the network. The network could
-//!   lose the message, and in one test a peer can send but not receive.
-//! * Two proposers can stop each other again and again. A random pause before the next
-//!   attempt prevents this.
-//! * Keep the instances separate. They run at the same time, and in any order.
+//! Follow the plan in `book/src/labs/paxos.md`, which explains the algorithm. In `paxos.rs`,
+//! the comments `Your data here` and `Your code here`, and each `todo!`, mark what you write.
+//! The first test is `cargo test -p paxos basic_3A`.
 //!
 //! # What the tests need
 //!
@@ -49,10 +19,6 @@
 //!
 //! * `start`, `status`, `done`, `max`, `min` and `kill` must return immediately. `status`
 //!   must not ask other peers.
-//! * If nothing fails and only one peer proposes, an agreement of three peers may take
-//!   nine messages at most: a prepare, an accept and a decided message for each peer.
-//! * Each peer frees the memory of all instances below `min`. To learn what the other peers
-//!   are done with, add this number to the messages that you send anyway.
 //! * Peers never restart. You need not save anything.
 //! * After `kill`, all threads of the peer must end soon.
 //!

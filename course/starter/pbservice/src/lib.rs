@@ -15,9 +15,7 @@
 //! 2. Read `common.rs` (the messages), `client.rs` (the clerk) and `server.rs`. The
 //!    comments `Your data here` and `Your code here`, and each `todo!`, mark what you
 //!    write.
-//! 3. First let each server ping the view service, and let the primary execute requests.
-//!    Then add the backup: the primary forwards all requests to it. A new backup first
-//!    needs all data of the primary.
+//! 3. Follow the plan in `book/src/labs/pbservice.md`.
 //! 4. Run the tests: `cargo test -p pbservice 2B`. Each failure names the first `todo!`
 //!    that the test has reached.
 //!
@@ -26,13 +24,6 @@
 //! Keep the names and types of [`MakeEnd`] and of all public functions of [`PbServer`] and
 //! [`Clerk`]. Everything else is yours to change.
 //!
-//! * A request takes effect at most once, even if the clerk has to send it again. The
-//!   network may lose a reply while the request is still running.
-//! * A server that has lost the view service may believe that it is the primary, although
-//!   it has been replaced. It must not reply to any request, not even to a Get.
-//! * Ask the view service once per ping interval, and not for each request.
-//! * A server that restarts has no data. If all servers with the data have failed, the
-//!   service must not reply.
 //! * The function `make_end`, an argument of [`PbServer::make`] and [`Clerk::new`], is the
 //!   only way to reach a server.
 //! * After `kill`, all threads of the server must end soon.

@@ -8,23 +8,13 @@
 //! 1. Read `common.rs` (the view and the messages), `client.rs` (complete) and
 //!    `server.rs`. The comments `Your data here` and `Your code here`, and each `todo!`,
 //!    mark what you write.
-//! 2. Run the tests: `cargo test -p viewservice 2A`. The nine tests build on each other.
+//! 2. Follow the plan in `book/src/labs/viewservice.md`.
+//! 3. Run the tests: `cargo test -p viewservice 2A`. The nine tests build on each other.
 //!    Each test runs the steps of the earlier tests first, so begin with the first test
 //!    that fails: `first_primary_2A`, `first_backup_2A`, `backup_takes_over_2A`,
 //!    `restarted_server_becomes_backup_2A`, `idle_third_server_2A`,
 //!    `restarted_primary_dead_2A`, `dead_backup_removed_2A`, `waits_for_ack_2A`,
 //!    `uninitialized_not_primary_2A`.
-//!
-//! # The rules
-//!
-//! * The first server that pings becomes the primary of view 1.
-//! * A server is dead if it has not pinged for [`DEAD_PINGS`] intervals. It has lost its
-//!   data if it pings with 0 after a ping with a higher number.
-//! * A new view begins if the primary or the backup is dead or has lost its data. It also
-//!   begins if there is no backup, and another server pings.
-//! * Only the primary or the backup of a view can become the primary of the next view.
-//! * The view stays the same until its primary has pinged with its number, even if the
-//!   primary dies before that.
 //!
 //! # What the tests need
 //!
