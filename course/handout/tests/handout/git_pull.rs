@@ -27,7 +27,7 @@ fn handbook_commands(heading: &str, row: Option<&str>) -> Vec<String> {
     let command = |line: &str| match row {
         _ if line.starts_with("git ") => Some(line.to_owned()),
         Some(row) if line.starts_with(&format!("| {row} |")) => {
-            line.rsplit('`').nth(1).map(str::to_owned)
+            line.rsplit('`').nth(1).map(|command| command.replace("LAB", "raft"))
         }
         _ => None,
     };
@@ -152,7 +152,7 @@ fn a_student_keeps_their_code_or_takes_the_solution() {
     let mut students = Vec::new();
     for edits in [Edits::Nothing, Edits::Unrelated, Edits::Conflicting] {
         for commits in [false, true] {
-            for row in ["your own Raft", "the solution"] {
+            for row in ["your own code", "the solution"] {
                 let config = GIT_CONFIGS[students.len() % GIT_CONFIGS.len()];
                 let name = format!("{edits:?}, {commits}, {row}");
                 students.push((StudentClone::new(&course, &name, config, edits, commits), row));

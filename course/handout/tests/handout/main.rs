@@ -10,6 +10,7 @@ mod git_pull;
 mod invalid_input;
 mod lints;
 mod settings;
+mod shared_pages;
 mod solution_leaks;
 mod support;
 mod update;
