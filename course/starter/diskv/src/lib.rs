@@ -12,27 +12,7 @@
 //!    package, and your changes of `paxos-shardkv/src`. The tests here check your copies.
 //! 3. Read `disk.rs`, which is complete, and `server.rs`, where the comments `Your code here`
 //!    and each `todo!` mark what is new.
-//! 4. The tests of lab 4 must pass again: `cargo test -p diskv test4`.
-//! 5. Let servers return with their disks: `cargo test -p diskv persistence`, then
-//!    `cargo test -p diskv one_restart`.
-//! 6. Let servers return without their disks: `cargo test -p diskv test5`.
-//!
-//! # What a server must save
-//!
-//! * Write down what your server says to others: which votes of your Paxos, which replies to
-//!   clerks, and which calls of `done`. For each of them, ask what goes wrong if the server
-//!   forgets it. Save it *before* you send the message.
-//! * A server can crash between any two operations of its disk, and also in the middle of a
-//!   write. To replace a file, write the new contents to another file, and then rename it.
-//! * Data that belongs together, such as a value and the number of the request that has
-//!   changed it, must not be separated by a crash.
-//!
-//! # After the loss of a disk
-//!
-//! * The server does not know in which instances it has voted. It must not vote there again.
-//!   Find out what the other servers can tell it, and how many of them must answer.
-//! * If a majority of a group loses its disks at the same time, the group must stop. A wrong
-//!   answer would be worse.
+//! 4. Follow the plan in `book/src/labs/diskv.md`.
 //!
 //! # What the tests need
 //!

@@ -9,12 +9,7 @@
 //! 1. Read `common.rs` (the messages), `client.rs` (the clerk) and `server.rs`. They work
 //!    for a single server that only locks. The comments `Your data here` and `Your code
 //!    here`, and each `todo!`, mark what you write.
-//! 2. Write `unlock`. The test `basic_L1` then passes.
-//! 3. Let the primary forward its requests to the backup. Let the clerk ask the backup if
-//!    the primary does not reply.
-//! 4. The primary may fail after it has executed a request, but before it replies. The
-//!    clerk then sends the request to the backup, which has executed it already. The
-//!    backup must return the first result, and change nothing.
+//! 2. Follow the plan in `book/src/labs/lockservice.md`.
 //!
 //! The command for the tests is `cargo test -p lockservice L1`.
 //!

@@ -12,23 +12,7 @@
 //! 2. Read `common.rs` (shards and messages), `client.rs` (the clerk, which is almost
 //!    complete) and `server.rs`. The comments `Your data here` and `Your code here`, and
 //!    each `todo!`, mark what you write.
-//! 3. First let one group serve all shards: copy the idea from your `kvpaxos`. Then let the
-//!    groups reject the keys of other groups, and last let the shards move.
-//! 4. Run the tests: `cargo test -p paxos-shardkv 4B`. Each failure names the first `todo!`
-//!    that the test has reached.
-//!
-//! # How a group changes its configuration
-//!
-//! The servers of a group must agree on the position of the change among the requests of the
-//! clients. So the change is an operation of Paxos too. A request before it is executed with the
-//! old configuration, and a request after it with the new one.
-//!
-//! * A group handles one configuration after the other, in the order of their numbers.
-//! * At any time, at most one group may serve a shard.
-//! * A clerk may send the same request to two groups, if the shard moves in between. The
-//!   request must take effect once. Find out which data has to move with the shard.
-//! * Two groups may have to give each other shards at the same time. Neither may wait for the
-//!   other while it holds a lock that the other needs.
+//! 3. Follow the plan in `book/src/labs/paxos-shardkv.md`.
 //!
 //! # What the tests need
 //!

@@ -12,31 +12,12 @@
 //! 2. Read `common.rs` (the configuration and the messages), `client.rs` (the clerk, which
 //!    is complete) and `server.rs`, where you write your code. The comments `Your data here`
 //!    and `Your code here`, and each `todo!`, mark what you write.
-//! 3. Run the tests: `cargo test -p paxos-shardmaster 4A`. Each failure names the first
-//!    `todo!` that the test has reached.
-//!
-//! # Rules for the configurations
-//!
-//! * Configuration 0 has no groups: all its shards have the group id 0, which stands
-//!   for "no group". The first change makes configuration 1.
-//! * After a Join or a Leave, all groups have about the same number of shards: the
-//!   numbers of any two groups differ by at most one. Move as few shards as possible.
-//! * A Move moves only one shard. The next Join or Leave makes the numbers of shards
-//!   equal again.
-//! * The Join of a group that is present must do no harm, and neither must the Leave of a
-//!   group that is not. So a clerk may repeat a request, and the tests do not ask you to
-//!   recognise that. A group that has left never joins again.
-//! * All servers must compute the same configurations, so the result must not depend on
-//!   the order of a hash map.
+//! 3. Follow the plan in `book/src/labs/paxos-shardmaster.md`.
 //!
 //! # What the tests need
 //!
 //! Keep [`N_SHARDS`], [`Config`], and the names and types of all public functions of
 //! [`ShardMaster`] and [`Clerk`]. Everything else is yours to change.
-//!
-//! * A Query for the newest configuration must see all changes that have returned before. Your
-//!   server may have missed some of them.
-//! * Call `done` when a server has executed an instance: a test checks `min` of your Paxos.
 
 // With this line, the compiler accepts missing documentation and unnecessary `pub`s.
 #![allow(missing_docs, unreachable_pub)]

@@ -5,9 +5,10 @@ use std::io::{self, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use crossbeam_channel::{Sender, bounded};
+use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
 use parking_lot::{Condvar, Mutex};
 use tester::{ms, test_in_virtual_time};
 
@@ -24,7 +25,7 @@ fn every_example_of_a_chapter_is_in_this_file() {
             count += check_examples(&chapter, include_str!("chapters.rs"));
         }
     }
-    assert!(count >= 5, "a chapter has lost its Rust example");
+    assert!(count >= 7, "a chapter has lost its Rust example");
 }
 
 fn save_note(folder: &Path, text: &str) -> io::Result<()> {
@@ -160,5 +161,61 @@ fn a_guest_waits_for_the_meal_or_for_the_end_of_the_order() {
             assert_eq!(order(&kitchen, "soup".into()).as_deref(), Some("hot soup"));
             assert_eq!(order(&kitchen, "cake".into()), None);
         });
+    });
+}
+
+fn wait_for_mail(look: impl Fn() -> bool, dead: &AtomicBool) -> bool {
+    let mut pause = Duration::from_millis(10);
+    while !dead.load(Ordering::Relaxed) {
+        if look() {
+            return true;
+        }
+        thread::sleep(pause);
+        pause = (2 * pause).min(Duration::from_millis(100));
+    }
+    false
+}
+
+#[test]
+fn polling_slows_down_to_a_limit_and_ends_after_a_kill() {
+    test_in_virtual_time("Test: polling", |_| {
+        let start = Instant::now();
+        assert!(wait_for_mail(|| start.elapsed() > ms(200), &AtomicBool::new(false)));
+        // The pauses take 10 + 20 + 40 + 80 + 100 ms.
+        assert!((ms(250)..ms(280)).contains(&start.elapsed()));
+        assert!(!wait_for_mail(|| false, &AtomicBool::new(true)));
+    });
+}
+
+fn deliver(parcels: Vec<u64>, new_vans: &Receiver<char>, drive: fn(char, u64)) {
+    let (park, parked) = unbounded::<char>();
+    let wait_for_van = || {
+        select! {
+            recv(new_vans) -> van => van.unwrap(),
+            recv(parked) -> van => van.unwrap(),
+        }
+    };
+    // The scope ends when all its threads have ended.
+    thread::scope(|scope| {
+        for parcel in parcels {
+            let van = wait_for_van();
+            let park = park.clone();
+            scope.spawn(move || {
+                drive(van, parcel);
+                park.send(van).unwrap();
+            });
+        }
+    });
+}
+
+#[test]
+fn two_vans_deliver_five_parcels_in_three_trips() {
+    test_in_virtual_time("Test: free workers", |_| {
+        let (hire, new_vans) = unbounded();
+        hire.send('a').unwrap();
+        hire.send('b').unwrap();
+        let start = Instant::now();
+        deliver(vec![100; 5], &new_vans, |_, millis| thread::sleep(ms(millis)));
+        assert!((ms(300)..ms(350)).contains(&start.elapsed()));
     });
 }
