@@ -23,6 +23,7 @@ mod panic_hook;
 mod portability;
 mod quote;
 mod stdout;
+mod wrap;
 
 pub use abbreviate::{GAP, readable, without_middle};
 #[doc(hidden)]
@@ -35,3 +36,5 @@ pub use panic_hook::escape_panics;
 pub use portability::{needs_unix, with_slashes};
 pub use quote::{Shell, shell_quoted};
 pub use stdout::{data_written, to_stdout};
+#[doc(hidden)]
+pub use wrap::{MIN_COLUMNS, columns, wrap};
