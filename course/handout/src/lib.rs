@@ -22,6 +22,7 @@
 //! | `lab_selection`, `item` | the labs of a handout, and one of its files |
 //! | `year_names` | translates the names in a text to those of a year |
 //! | `page_markers` | the markers in the Markdown files |
+//! | `walkthroughs` | `--no-walkthroughs` |
 //! | `book_outputs` | the tests and their counts in the handbook's outputs |
 //! | `listings` | the parts in the README and the workflow, the chapters in the book |
 //! | `sources` | finds the tests in source files |
@@ -73,6 +74,7 @@ pub mod sources;
 mod strip;
 pub mod sync;
 mod update;
+mod walkthroughs;
 mod year_names;
 
 use std::fs;
@@ -136,7 +138,7 @@ fn run(options: &Options) -> Result<(), String> {
     let solved = edition.choose_solved(&options.with_solution)?;
     let handout = Handout { edition, labs: edition.choose(&options.lab)?, solved };
     let folder = create_folder(&kit, path)?;
-    let result = write_workspace(&handout, &kit, &folder);
+    let result = write_workspace(&handout, &kit, &folder, options.walkthroughs.unwrap_or(true));
     if result.is_err() {
         // Ignore a cleanup error, because the original error is more useful.
         let _ = fs::remove_dir_all(&folder);
@@ -178,13 +180,23 @@ fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
 }
 
 /// Writes all files, and commits them to a new Git repository. Returns a note for the user.
-fn write_workspace(handout: &Handout, kit: &Path, folder: &Path) -> Result<String, String> {
+fn write_workspace(
+    handout: &Handout,
+    kit: &Path,
+    folder: &Path,
+    has_walkthroughs: bool,
+) -> Result<String, String> {
     let (mut items, note) = handout.student_items(kit)?;
+    if !has_walkthroughs {
+        walkthroughs::remove(&mut items)?;
+    }
     settings::remove_service_test_deps(kit, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
     settings::editor_settings(kit)?.write(folder)?;
     prune_lockfile(folder);
-    Record::new(handout, &items, folder)?.write(folder)?;
+    let mut record = Record::new(handout, &items, folder)?;
+    record.has_walkthroughs = has_walkthroughs;
+    record.write(folder)?;
     git::create(folder, record::FIRST_COMMIT_MESSAGE).map(|()| note)
 }
 

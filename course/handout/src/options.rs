@@ -14,12 +14,15 @@ pub(crate) struct Options {
     pub(crate) with_solution: Vec<String>,
     pub(crate) update: bool,
     pub(crate) debug_lines: bool,
+    /// Whether the handbook gets its walkthroughs, if the user has chosen.
+    pub(crate) walkthroughs: Option<bool>,
 }
 
 impl Options {
     /// Parses the command line, and exits with `status` if it is invalid.
     pub(crate) fn parse(status: i32) -> Self {
         let mut found: ArgMatches = arguments::matches(command(), std::env::args_os(), status);
+        let has_chosen = found.get_flag("walkthroughs") || found.get_flag("no-walkthroughs");
         let mut labs = |name| found.remove_many(name).into_iter().flatten().collect();
         Options {
             lab: labs("lab"),
@@ -28,6 +31,7 @@ impl Options {
             year: found.remove_one("year"),
             update: found.get_flag("update"),
             debug_lines: found.get_flag("debug-lines"),
+            walkthroughs: has_chosen.then(|| found.get_flag("walkthroughs")),
         }
     }
 }
@@ -53,6 +57,13 @@ fn command() -> Command {
         ),
         labs("with-solution")
             .help("Labs that come with a solution, so that students can begin with a later lab"),
+        switch("no-walkthroughs").conflicts_with("list").help(
+            "Leave the walkthroughs and the questions' answers out of the handbook, for a graded \
+             course. Later updates keep this choice",
+        ),
+        switch("walkthroughs")
+            .conflicts_with_all(["no-walkthroughs", "list"])
+            .help("With --update, add the walkthroughs and answers that were left out"),
         switch("update").help(
             "Bring the tests and tools in DIR up to date. DIR is a workspace that this program \
              has written. Edited files stay as they are. With --lab and --with-solution, adds \

@@ -28,6 +28,7 @@ pub struct Record {
     year: u16,
     labs: Vec<String>,
     solved_labs: Vec<String>,
+    pub(crate) has_walkthroughs: bool,
     /// The labs whose source files are from a release without labstd.
     pre_labstd_labs: Vec<String>,
     kit_hashes: BTreeMap<PathBuf, String>,
@@ -67,6 +68,7 @@ impl Record {
             year: handout.edition.year,
             labs: handout.labs.iter().map(|lab| lab.package.to_owned()).collect(),
             solved_labs: handout.solved.iter().map(|&package| package.to_owned()).collect(),
+            has_walkthroughs: update.is_none_or(|(old, _)| old.has_walkthroughs),
             pre_labstd_labs: update.map(|(old, _)| old.pre_labstd_labs.clone()).unwrap_or_default(),
             kit_hashes: kit,
             skeleton_hashes: skeletons,
@@ -97,6 +99,9 @@ impl Record {
                 year: parse_field(&fields, "year").map_err(damaged)?,
                 labs: parse_field(&fields, "labs").map_err(damaged)?,
                 solved_labs: parse_field(&fields, "with_solution").map_err(damaged)?,
+                has_walkthroughs: parse_field::<Option<_>>(&fields, "walkthroughs")
+                    .map_err(damaged)?
+                    .unwrap_or(true),
                 pre_labstd_labs: parse_field::<Option<_>>(&fields, "before_labstd")
                     .and_then(|labs| labs.map_or_else(|| parse_field(&fields, "labs"), Ok))
                     .map_err(damaged)?,
@@ -206,6 +211,7 @@ impl Serialize for Record {
         fields.serialize_entry("year", &self.year)?;
         fields.serialize_entry("labs", &self.labs)?;
         fields.serialize_entry("with_solution", &self.solved_labs)?;
+        fields.serialize_entry("walkthroughs", &self.has_walkthroughs)?;
         fields.serialize_entry("before_labstd", &self.pre_labstd_labs)?;
         fields.serialize_entry("kit", &self.kit_hashes)?;
         fields.serialize_entry("skeletons", &self.skeleton_hashes)?;

@@ -20,6 +20,7 @@ use crate::options::Options;
 use crate::record::Record;
 use crate::{
     debug_lines, facades, failed, git, harness_compat, item, links, readme, settings, sync,
+    walkthroughs,
 };
 
 /// A workspace before its update.
@@ -44,10 +45,14 @@ struct UpdatePlan<'a> {
 pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
+    record.has_walkthroughs = options.walkthroughs.unwrap_or(record.has_walkthroughs);
     let (handout, unedited) = (record.handout()?, record.unedited_files(folder)?);
     let mut old = OldWorkspace { folder, record, handout, unedited };
     let handout = old.extended_handout(options)?;
     let (mut items, mut text) = handout.student_items(kit)?;
+    if !old.record.has_walkthroughs {
+        walkthroughs::remove(&mut items)?;
+    }
     if !facades::has_atomics(folder) {
         facades::remove_atomics(&mut items)?;
     }
