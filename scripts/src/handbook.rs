@@ -28,6 +28,7 @@
 //! | `elision` | shortens a new output in the same places as the old one |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
+//! | `recordings` | checks and renews the recordings of `lab play` |
 //! | `shell_comments` | finds commands that cannot be pasted into zsh |
 //! | `workspace` | the workspaces in which the commands run |
 
@@ -36,6 +37,7 @@ mod code_blocks;
 mod elision;
 mod links;
 mod output;
+mod recordings;
 mod shell_comments;
 mod workspace;
 
@@ -58,12 +60,12 @@ const README: &str = "README.md";
 #[derive(Debug, Parser)]
 #[command(name = "handbook", version, after_help = AFTER_HELP)]
 struct Options {
-    /// Chapters to check, such as raft-2a or README [default: all].
+    /// Chapters to check, such as raft-2a or README, or `recordings` [default: all].
     #[arg(value_name = "CHAPTER")]
     chapters: Vec<String>,
 
     /// If a command prints something else than the text says, write the real output into
-    /// the chapter. Its lines `...` stay.
+    /// the chapter. Its lines `...` stay. Also renew stale recordings.
     #[arg(long)]
     write: bool,
 }
@@ -150,6 +152,9 @@ fn run(options: &Options) -> Result<usize> {
             wrong.push(location);
         }
     }
+    if options.chapters.is_empty() || options.chapters.iter().any(|name| name == recordings::NAME) {
+        return Ok(wrong.len() + recordings::check(&root, workspaces, options.write)?);
+    }
     Ok(wrong.len())
 }
 
@@ -165,10 +170,11 @@ fn read_chapters(root: &Path, names: &[String]) -> Result<Vec<Chapter>> {
     paths.dedup();
     let is_named =
         |path: &Path, name: &String| path.file_stem().is_some_and(|stem| stem == &**name);
-    if let Some(unknown) = names.iter().find(|name| !paths.iter().any(|path| is_named(path, name)))
-    {
-        let unknown = printing::escaped(unknown);
-        bail!("there is no chapter `{unknown}`: book/src/SUMMARY.md lists them");
+    for name in names {
+        if name != recordings::NAME && !paths.iter().any(|path| is_named(path, name)) {
+            let unknown = printing::escaped(name);
+            bail!("there is no chapter `{unknown}`: book/src/SUMMARY.md lists them");
+        }
     }
     paths.retain(|path| names.is_empty() || names.iter().any(|name| is_named(path, name)));
     paths.into_iter().map(|path| Chapter::read(root, path)).collect()

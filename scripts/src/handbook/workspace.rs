@@ -44,8 +44,7 @@ impl Workspaces {
         let lock = Lock::acquire(&folder)
             .map_err(|_| anyhow!("another handbook is running: wait until it has ended"))?;
         let (skeleton, reference) = (folder.join("skeleton"), folder.join("reference"));
-        let items = Handout::of_all_labs().items(root).map_err(Error::msg)?;
-        sync::write(&skeleton, &items.iter().collect::<Vec<_>>()).map_err(Error::msg)?;
+        write_handout(root, &skeleton, Vec::new())?;
         update_copy(root, &reference)?;
         // This crate contains the path of its repository, so the copy must build it again.
         let with_path = reference.join("course/handout/src/lib.rs");
@@ -69,6 +68,12 @@ impl Workspaces {
         };
         workspaces.remove_extra_folders()?;
         Ok(workspaces)
+    }
+
+    /// Replaces the skeletons of these labs by their plain solutions, and returns that workspace.
+    pub(super) fn solve(&self, root: &Path, labs: Vec<&'static str>) -> Result<PathBuf> {
+        write_handout(root, &self.skeleton, labs)?;
+        Ok(self.skeleton.clone())
     }
 
     /// Removes the folders that commands have made next to the workspaces, such as `../labs`.
@@ -124,6 +129,12 @@ impl Workspaces {
         }
         Ok(())
     }
+}
+
+/// Makes a folder a workspace with all labs, and removes its other files.
+fn write_handout(root: &Path, folder: &Path, solved: Vec<&'static str>) -> Result<()> {
+    let items = Handout { solved, ..Handout::of_all_labs() }.items(root).map_err(Error::msg)?;
+    sync::write(folder, &Vec::from_iter(&items)).map_err(Error::msg)
 }
 
 /// Makes the files in a copy of this repository equal to the files in `root`.

@@ -62,7 +62,8 @@ fn a_chapter_opens_with_a_picture_and_a_command_and_soon_has_its_plan() {
         let (opening, _) = text.split_once("\n## ").expect("the chapter has sections");
         assert!(opening.contains(&format!("]({name}.svg)")), "{name} opens without its picture");
         assert!(opening.contains("cargo test -p "), "{name} opens without a command");
-        let (before, _) = text.split_once("\n## A plan").expect("the chapter has a plan");
+        let (before, plan) = text.split_once("\n## A plan").expect("the chapter has a plan");
+        assert!(plan.contains("<summary>Walkthrough</summary>"), "{name} has no walkthrough");
         let count = word_count(before);
         assert!(count <= MAX_WORDS_BEFORE_PLAN, "{name}: {count} words before the plan");
     }
@@ -88,6 +89,37 @@ fn the_rules_of_a_chapter_are_one_ascending_list() {
         }
         assert!(count > 0, "{name} has no rules");
     }
+}
+
+#[test]
+fn walkthroughs_stay_out_until_an_update_asks_for_them() {
+    let workspace = Workspace::new("--year 2026 --lab raft --no-walkthroughs");
+    let log = "book/src/labs/raft-2b.md";
+    let open_text = workspace.read(log);
+    assert!(open_text.contains("**Step 2") && open_text.contains("## Questions"), "{open_text}");
+    assert!(!open_text.contains("details>"), "{open_text}");
+
+    workspace.update("--lab kvsrv1");
+    assert_eq!(workspace.read(log), open_text);
+    assert!(!workspace.read("book/src/labs/kvsrv1.md").contains("details>"));
+
+    let whole = Workspace::new("--year 2026 --lab raft").read(log);
+    assert!(whole.contains(">Walkthrough<") && whole.contains(">Answer<"));
+    for arguments in ["--walkthroughs", ""] {
+        workspace.update(arguments);
+        assert_eq!(workspace.read(log), whole);
+    }
+}
+
+#[test]
+fn the_recordings_are_small_and_come_with_their_labs() {
+    let workspace = Workspace::new("--year 2026 --lab raft");
+    assert!(workspace.has("book/src/recordings/split-vote.html"));
+    assert!(workspace.has("book/src/recordings/figure-8.html"));
+    assert!(!workspace.has("book/src/recordings/competing-proposers.html"));
+    let files = fs::read_dir(repo_root().join("book/src/recordings")).unwrap();
+    let bytes: u64 = files.map(|file| file.unwrap().metadata().unwrap().len()).sum();
+    assert!(bytes < 300_000, "{bytes} bytes");
 }
 
 #[test]

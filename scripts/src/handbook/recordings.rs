@@ -1,0 +1,48 @@
+//! Checks and renews the recordings of `lab play` that the chapters link.
+
+use std::fs;
+use std::path::Path;
+
+use anyhow::{Context, Result, ensure};
+
+use super::chapter::WorkspaceKind;
+use super::workspace::Workspaces;
+use crate::files::{self, error_context};
+
+/// The name of their folder in the book. On the command line, it selects them like a chapter.
+pub(super) const NAME: &str = "recordings";
+
+/// The lab and the scenario of each recording.
+const SCENARIOS: [(&str, &str); 3] =
+    [("raft", "split-vote"), ("raft", "figure-8"), ("paxos", "competing-proposers")];
+
+/// Records each scenario, and returns the number of stale files. With `write`, replaces them instead.
+pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Result<usize> {
+    // Unlike the reference solutions, the plain ones send the messages that the chapters describe.
+    let workspace = workspaces.solve(root, SCENARIOS.map(|(lab, _)| lab).into())?;
+    let mut stale = 0;
+    for (lab, name) in SCENARIOS {
+        // The page of a failed run is written too, so only a run that passes gets the final name.
+        let command = format!(
+            "scripts/lab play {lab} {lab}/scenarios/{name}.scenario --record new.html \
+             && mv new.html {name}.html"
+        );
+        let printed = workspaces.run(&WorkspaceKind::Skeleton, &command)?;
+        let new = workspace.join(format!("{name}.html"));
+        ensure!(new.exists(), "cannot record {name}:\n{printed}");
+        let page = fs::read(&new).with_context(|| error_context("read", &new))?;
+
+        let path = format!("{}/{NAME}/{name}.html", super::CHAPTERS_DIR);
+        if fs::read(root.join(&path)).is_ok_and(|stored| stored == page) {
+            continue;
+        }
+        if write {
+            files::write_bytes(&root.join(&path), &page)?;
+            printing::error_line!("{path}: new recording");
+        } else {
+            printing::error_line!("{path} is stale: run scripts/handbook {NAME} --write");
+            stale += 1;
+        }
+    }
+    Ok(stale)
+}
