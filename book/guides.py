@@ -2,10 +2,12 @@
 
 Links in the Markdown files lead to the other files in the repository, so that they work without
 mdBook. But mdBook can put pages only below book/src. This program gives each guide such a place,
-and adjusts the links. A link to a file that is no page becomes text.
+and adjusts the links. A link to a file that is no page becomes text. A paragraph that ends with a
+link to a recording gets the player below it.
 """
 
 import base64
+import html
 import json
 import mimetypes
 import posixpath
@@ -16,9 +18,13 @@ from pathlib import Path
 from typing import Any
 
 CHAPTERS = "book/src"
+RECORDINGS = f"{CHAPTERS}/recordings/"
+SUMMARY = f"{CHAPTERS}/SUMMARY.md"
 
 # A link or a picture with a relative path: `![text](file#heading)`.
 LINK = re.compile(r"(!?)\[([^\[\]]+)\]\(([^():#\s]+)(#[^()\s]*)?\)")
+
+RECORDING_LINK = re.compile(r"\[([^\[\]]+)\]\(([./]*recordings/[^()\s]+)\)\.?\n\n")
 
 
 def chapters(items: list[Any]) -> Iterator[dict[str, Any]]:
@@ -47,12 +53,19 @@ def relink(text: str, source: str, pages: set[str], root: Path) -> str:
         if is_picture:
             data = base64.b64encode((root / target).read_bytes()).decode()
             return f"![{words}](data:{mimetypes.guess_type(target)[0]};base64,{data})"
-        if target not in pages:
-            return f"{words} (`{target}`)"
         to_top = "../" * place(source).count("/")
+        if target == SUMMARY:
+            return f"[{words}]({to_top}toc.html)"
+        if target not in pages and not target.startswith(RECORDINGS):
+            return f"{words} (`{target}`)"
         return f"[{words}]({to_top}{place(target)}{heading})"
 
     return LINK.sub(replace, text)
+
+
+def with_player(link: re.Match[str]) -> str:
+    title, address = map(html.escape, link.groups())
+    return f'{link[0]}<iframe class="recording" title="{title}" src="{address}"></iframe>\n\n'
 
 
 def main() -> None:
@@ -62,7 +75,8 @@ def main() -> None:
     context, book = json.load(sys.stdin)
     pages = {join(CHAPTERS, page["path"]): page for page in chapters(book["items"])}
     for source, page in pages.items():
-        page["content"] = relink(page["content"], source, set(pages), Path(context["root"], ".."))
+        text = relink(page["content"], source, set(pages), Path(context["root"], ".."))
+        page["content"] = RECORDING_LINK.sub(with_player, text)
         page["path"] = place(source)
     json.dump(book, sys.stdout)
 

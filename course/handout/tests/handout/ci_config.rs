@@ -2,22 +2,28 @@
 
 use crate::support::Workspace;
 
-const KIT_WORKFLOWS: [&str; 2] = [
+const KIT_WORKFLOWS: [&str; 3] = [
     include_str!("../../../../.github/workflows/ci.yml"),
     include_str!("../../../../.github/workflows/full.yml"),
+    include_str!("../../../../.github/workflows/pages.yml"),
 ];
 
 const DSTEST_MANUAL: &str = include_str!("../../../../docs/dstest.md");
 
 /// GitHub's actions, each with its first version for Node 24.
-const MIN_ACTION_VERSIONS: [(&str, u32); 3] =
-    [("checkout", 5), ("upload-artifact", 6), ("download-artifact", 7)];
+const MIN_ACTION_VERSIONS: [(&str, u32); 5] = [
+    ("checkout", 5),
+    ("upload-artifact", 6),
+    ("download-artifact", 7),
+    ("upload-pages-artifact", 5),
+    ("deploy-pages", 5),
+];
 
 #[test]
 fn workflows_and_dev_container_are_configured_correctly() {
     let workspace = Workspace::new("");
     let labs_yml = workspace.read(".github/workflows/labs.yml");
-    let workflows = [KIT_WORKFLOWS[0], KIT_WORKFLOWS[1], &labs_yml];
+    let workflows = [KIT_WORKFLOWS[0], KIT_WORKFLOWS[1], KIT_WORKFLOWS[2], &labs_yml];
     for workflow in workflows {
         assert!(workflow.contains("rustup toolchain install") && !workflow.contains("rustup show"));
     }
