@@ -1,11 +1,16 @@
 //! Formats a message as truncated JSON, for the trace of a recorded run.
 
+mod none_detector;
+
+use std::cell::Cell;
 use std::io::{self, Write};
 
-use printing::without_middle;
+use printing::{short_hash, with_hashed_middle};
 use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
+
+use self::none_detector::NoneDetector;
 
 /// The maximum length of a description. A snapshot can be megabytes long.
 const MAX_BYTES: usize = 8000;
@@ -16,13 +21,14 @@ const MAX_BRIEF_BYTES: usize = 1600;
 /// The number of characters that a long string keeps at each end. Appends change only the end.
 const HEAD_TAIL_CHARS: usize = 2000;
 
-/// Formats a value as JSON. Truncated output ends with `...`.
-pub(crate) fn describe<T: Serialize + ?Sized>(value: &T, is_brief: bool) -> String {
+/// Formats a value as JSON. Truncated output ends with a hash of `encoded`, and `...`.
+pub(crate) fn describe<T: Serialize + ?Sized>(value: &T, encoded: &[u8], is_brief: bool) -> String {
     let mut out = BoundedWriter(Vec::new(), if is_brief { MAX_BRIEF_BYTES } else { MAX_BYTES });
-    let whole =
-        value.serialize(&mut Serializer::with_formatter(&mut out, ReadableFormatter)).is_ok();
+    let is_none = Cell::new(false);
+    let mut json = Serializer::with_formatter(&mut out, ReadableFormatter(&is_none));
+    let is_whole = value.serialize(NoneDetector(&mut json, &is_none)).is_ok();
     let text = String::from_utf8_lossy(&out.0);
-    format!("{text}{}", if whole { "" } else { "..." })
+    if is_whole { text.into_owned() } else { format!("{text}{}...", short_hash(encoded)) }
 }
 
 /// A buffer and its size limit. Writes fail once it is full, which aborts the serialization.
@@ -41,11 +47,18 @@ impl Write for BoundedWriter {
     }
 }
 
-struct ReadableFormatter;
+/// The flag says that the next `null` is a `None`.
+struct ReadableFormatter<'a>(&'a Cell<bool>);
 
-impl Formatter for ReadableFormatter {
+impl Formatter for ReadableFormatter<'_> {
+    /// JSON has only `null` for `None` and `()`. One space after it marks `None`, and two mark
+    /// `()`. Reports read the spaces, and JSON parsers ignore them.
+    fn write_null<W: ?Sized + Write>(&mut self, out: &mut W) -> io::Result<()> {
+        out.write_all(if self.0.take() { b"null " } else { b"null  " })
+    }
+
     fn write_byte_array<W: ?Sized + Write>(&mut self, out: &mut W, bytes: &[u8]) -> io::Result<()> {
-        write!(out, "\"{}\"", without_middle(&printing::readable(bytes), HEAD_TAIL_CHARS))
+        write!(out, "\"{}\"", with_hashed_middle(&printing::readable(bytes), HEAD_TAIL_CHARS))
     }
 
     fn write_string_fragment<W: ?Sized + Write>(
@@ -57,7 +70,7 @@ impl Formatter for ReadableFormatter {
         if fragment.len() <= HEAD_TAIL_CHARS {
             return out.write_all(fragment.as_bytes());
         }
-        out.write_all(without_middle(fragment, HEAD_TAIL_CHARS).as_bytes())
+        out.write_all(with_hashed_middle(fragment, HEAD_TAIL_CHARS).as_bytes())
     }
 }
 
@@ -76,18 +89,30 @@ mod tests {
     #[test]
     fn bytes_are_readable() {
         let text = |command: &'static [u8]| {
-            describe(&Message { term: 3, command: Bytes::from_static(command) }, false)
+            describe(&Message { term: 3, command: Bytes::from_static(command) }, &[], false)
         };
         assert_eq!(text(&[0, 0, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"257"}"#);
         assert_eq!(text(&[7, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"263"}"#);
-        assert_eq!(text(b"\0\0Put\x01\0x \"1\"\0"), r#"{"term":3,"command":"Put·x ·1"}"#);
+        let binary = text(b"\0\0Put\x01\0x \"1\"\0");
+        assert!(binary.contains("\"<13 bytes #") && binary.ends_with(">·Put·x ·1\"}"), "{binary}");
+    }
+
+    #[test]
+    fn different_messages_are_recorded_differently() {
+        fn text(value: impl Serialize) -> String {
+            describe(&value, &crate::codec::encode(&value), false)
+        }
+        assert_eq!(text(Ok::<_, ()>([None, Some(())])), r#"{"Ok":[null ,null  ]}"#);
+        let long = "-".repeat(9000);
+        assert_ne!(text(format!("{long}1{long}")), text(format!("{long}2{long}")));
+        assert_ne!(text((vec![7; 9000], 1)), text((vec![7; 9000], 2)));
     }
 
     #[test]
     fn long_content_is_shortened() {
-        let ends = describe(&format!("a{}z", "-".repeat(9000)), false);
+        let ends = describe(&format!("a{}z", "-".repeat(9000)), &[], false);
         assert!(ends.starts_with("\"a-") && ends.ends_with("-z\"") && ends.len() < 4100, "{ends}");
-        assert_eq!(describe(&["é"; 9000][..], false).len(), 8000 + "...".len());
-        assert_eq!(describe(&["é"; 9000][..], true).len(), 1600 + "...".len());
+        assert_eq!(describe(&["é"; 9000][..], &[], false).len(), 8000 + "#a3f1c2...".len());
+        assert_eq!(describe(&["é"; 9000][..], &[], true).len(), 1600 + "#a3f1c2...".len());
     }
 }

@@ -47,23 +47,54 @@ pub fn without_middle(text: &str, kept: usize) -> String {
 /// The ellipsis that [`without_middle`] inserts.
 pub const GAP: &str = " [...] ";
 
-/// Formats bytes for display. Text stays text. Eight bytes become a number, even after the tag of
-/// an enum's first variant, as in the commands of Raft's tests. Anything else becomes its printable
-/// parts joined by dots, or its length if it has none.
+/// Returns a hash such as `#a3f1c2`, which tells values apart that are not shown whole.
+pub fn short_hash(bytes: &[u8]) -> String {
+    let mix = |hash: u64, word: u64| {
+        let product = u128::from(hash ^ word) * 0x9e37_79b9_7f4a_7c15;
+        (product >> 64) as u64 ^ product as u64
+    };
+    let (words, rest) = bytes.as_chunks();
+    let mut hash = mix(0, bytes.len() as u64);
+    for &word in words {
+        hash = mix(hash, u64::from_le_bytes(word));
+    }
+    for &byte in rest {
+        hash = mix(hash, byte.into());
+    }
+    format!("#{:06x}", mix(hash, 0) >> 40)
+}
+
+/// Like [`without_middle`], but a hash of the text takes the place of its middle.
+pub fn with_hashed_middle(text: &str, kept: usize) -> String {
+    let mut short = without_middle(text, kept);
+    if short != text {
+        short
+            .insert_str(prefix(text, kept).len(), &format!("{GAP}{}", short_hash(text.as_bytes())));
+    }
+    short
+}
+
+/// Converts bytes to text. Text stays text. Eight bytes become a number, even after the tag of an
+/// enum's first variant, as in the commands of Raft's tests. Anything else becomes its length and
+/// hash, and then its printable parts for a search: `<24 bytes #a3f1c2>·key·value`.
 pub fn readable(bytes: &[u8]) -> String {
     if let Ok(text) = str::from_utf8(bytes)
         && !text.contains(|c: char| c.is_control() && !c.is_ascii_whitespace())
     {
-        return text.replace(|c: char| c.is_control() || c == '"' || c == '\\', "·");
+        let dotted = text.replace(|c: char| c.is_control() || c == '"' || c == '\\', "·");
+        return if dotted == text { dotted } else { format!("{dotted}·{}", short_hash(bytes)) };
     }
     let untagged = bytes.strip_prefix(&[0; 4]).filter(|rest| rest.len() == 8);
     if let Ok(number) = untagged.unwrap_or(bytes).try_into() {
         return u64::from_le_bytes(number).to_string();
     }
     let is_text = |byte: &u8| byte.is_ascii_graphic() && !br#""\"#.contains(byte) || *byte == b' ';
-    let parts = bytes.split(|byte| !is_text(byte)).filter(|part| !part.is_empty());
-    let parts: Vec<_> = parts.map(String::from_utf8_lossy).collect();
-    if parts.is_empty() { format!("<{} bytes>", bytes.len()) } else { parts.join("·") }
+    let mut text = format!("<{} bytes {}>", bytes.len(), short_hash(bytes));
+    for part in bytes.split(|byte| !is_text(byte)).filter(|part| !part.is_empty()) {
+        text.push('·');
+        text += &String::from_utf8_lossy(part);
+    }
+    text
 }
 
 #[cfg(test)]

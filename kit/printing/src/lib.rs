@@ -27,7 +27,7 @@ mod wrap;
 
 pub use abbreviate::{GAP, readable, without_middle};
 #[doc(hidden)]
-pub use abbreviate::{break_line, prefix, truncated};
+pub use abbreviate::{break_line, prefix, short_hash, truncated, with_hashed_middle};
 #[doc(hidden)]
 pub use diagnostic::print_error_line;
 pub use diagnostic::{raw_to_stderr, to_captured_stderr, to_stderr};

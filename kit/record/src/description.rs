@@ -165,6 +165,30 @@ pub fn fields(description: &str) -> Vec<(String, &str)> {
     all
 }
 
+/// Returns the outermost parts of a value in a description or a message. Each has the text that it
+/// adds to a path: `.name`, `[key]`, `[index]`, or nothing for the contents of a `Some`.
+#[doc(hidden)]
+pub fn children(value: &str) -> Vec<(String, &str)> {
+    let mut all = Vec::new();
+    match Value::parse(value) {
+        Value::Struct(_, fields) => {
+            all.extend(fields.iter().map(|it| (format!(".{}", it.0), it.1)))
+        }
+        Value::Map(entries) => all.extend(entries.iter().map(|it| (format!("[{}]", it.0), it.1))),
+        Value::List(name, items) => {
+            for (index, &item) in items.iter().enumerate() {
+                all.push(match top_level_bytes(item).find(|it| it.1 == b'=') {
+                    Some((at, _)) => (format!(".{}", &item[..at]), &item[at + 1..]),
+                    None if name == "Some" => (String::new(), item),
+                    None => (format!("[{index}]"), item),
+                });
+            }
+        }
+        Value::Plain => {}
+    }
+    all
+}
+
 /// Returns the changes between two descriptions.
 pub fn changes(old: &str, new: &str) -> Vec<Change> {
     let mut changes = Changes::default();

@@ -335,7 +335,7 @@ fn to_u64<N: Copy + TryInto<u64>>(number: &N) -> Option<u64> {
 }
 
 fn truncated_debug(value: &dyn Debug) -> String {
-    crate::debug::without_middle(&format!("{value:?}"), HEAD_TAIL_CHARS)
+    printing::with_hashed_middle(&format!("{value:?}"), HEAD_TAIL_CHARS)
 }
 
 #[cfg(test)]

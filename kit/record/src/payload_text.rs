@@ -1,7 +1,9 @@
 //! Formats RPC messages and state dumps for display. This is a hot path, so it is not in the
 //! unoptimised `story` crate.
 
-use printing::readable;
+use std::collections::BTreeMap;
+
+use printing::{readable, short_hash};
 
 use crate::debug::{split, string_at};
 
@@ -11,8 +13,11 @@ const MIN_RANDOM_DIGITS: usize = 12;
 /// The number of trailing digits shown for a random number.
 pub const SHOWN_DIGITS: usize = 5;
 
-/// Stands for JSON's `null`, which may be `None`, `()` or a struct without fields.
+/// Stands for a `null` in an older trace, which may be `None` or `()`.
 pub const NO_VALUE: &str = "<no value>";
+
+/// How labrpc records `()` and `None`, and how they are shown. The first match counts.
+const NULLS: [(&str, &str); 3] = [("null  ", "()"), ("null ", "None"), ("null", NO_VALUE)];
 
 /// The keys of a map look like fields, and there may be any number of them.
 const MAX_FIELDS: usize = 24;
@@ -20,13 +25,28 @@ const MAX_FIELDS: usize = 24;
 /// Shorter lists of numbers are never treated as raw bytes.
 const MIN_RAW_BYTES: usize = 12;
 
-/// Replaces raw bytes by their readable parts, and random numbers by their last digits.
+/// The first random number that each abbreviation has stood for. A later number with the same last
+/// digits also gets a hash, so that the two look different.
+#[derive(Debug, Default)]
+pub struct Ids(BTreeMap<u64, u64>);
+
+/// Returns whether a value in a [`message`] is `None` or `()`.
+pub fn is_null(value: &str) -> bool {
+    NULLS.iter().any(|(_, shown)| *shown == value)
+}
+
+/// Makes raw bytes [`readable`], and replaces random numbers by their last digits.
 pub fn plain(text: &str) -> String {
     plain_field("", text)
 }
 
 /// Does what [`plain`] does, for the value of the field with this name.
-pub fn plain_field(name: &str, mut text: &str) -> String {
+pub fn plain_field(name: &str, text: &str) -> String {
+    plain_among(name, text, &mut Ids::default())
+}
+
+/// Does what [`plain_field`] does, for one of several texts that a reader compares.
+pub fn plain_among(name: &str, mut text: &str, ids: &mut Ids) -> String {
     let mut plain = String::with_capacity(text.len());
     while let Some(at) = find_byte(text, |byte| matches!(byte, b'[' | b'"' | b'0'..=b'9')) {
         let (before, rest) = text.split_at(at);
@@ -43,13 +63,13 @@ pub fn plain_field(name: &str, mut text: &str) -> String {
             continue;
         }
         let (length, word) = match rest.as_bytes()[0] {
-            b'"' => format_string(rest, before.ends_with('b')),
+            b'"' => format_string(rest, before.ends_with('b'), ids),
             b'[' => {
                 let is_whole = plain.is_empty() && matches!(before, "" | "Some(");
-                format_byte_list(if is_whole { name } else { before }, rest)
+                format_byte_list(if is_whole { name } else { before }, rest, ids)
                     .unwrap_or((1, "[".to_owned()))
             }
-            _ => (digits, short_number(&rest[..digits])),
+            _ => (digits, short_number(&rest[..digits], ids)),
         };
         plain += before.strip_suffix('b').filter(|_| rest.starts_with('"')).unwrap_or(before);
         plain += &word;
@@ -75,39 +95,40 @@ fn parse_instant<'a>(before: &'a str, rest: &'a str) -> Option<(&'a str, String,
     Some((before, format!("{:.3}", nanos.parse::<u64>().ok()? as f64 / 1e9), after))
 }
 
-fn short_number(digits: &str) -> String {
-    if digits.parse() == Ok(u64::MAX) {
-        return "u64::MAX".to_owned();
-    }
-    // Times and composed ids, such as 1000000000007 and 2000000000007, often end alike.
-    let is_random = digits.len() >= MIN_RANDOM_DIGITS && !digits.contains("000");
-    if is_random {
-        format!("…{}", &digits[digits.len() - SHOWN_DIGITS..])
-    } else {
-        digits.to_owned()
+fn short_number(digits: &str, ids: &mut Ids) -> String {
+    match digits.parse() {
+        Ok(u64::MAX) => "u64::MAX".to_owned(),
+        // Times and composed ids, such as 1000000000007 and 2000000000007, often end alike.
+        _ if digits.contains("000") => digits.to_owned(),
+        number => {
+            let short = ["…", &digits[digits.len() - SHOWN_DIGITS..]].concat();
+            let modulus = 10_u64.pow(SHOWN_DIGITS as u32);
+            let is_first = number.is_ok_and(|it| *ids.0.entry(it % modulus).or_insert(it) == it);
+            if is_first { short } else { short + &short_hash(digits.as_bytes()) }
+        }
     }
 }
 
 /// Returns whether a word of a [`plain`] text is a long number, whole or abbreviated.
 pub fn is_id(word: &str) -> bool {
-    let digits = word.trim_start_matches('…');
+    let digits = word.trim_start_matches('…').split('#').next().unwrap_or_default();
     (word.starts_with('…') || digits.len() >= MIN_RANDOM_DIGITS)
         && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
 /// Writes the contents of a string. Raft's tests make their commands of numbers.
-fn quoted(contents: &str) -> String {
+fn quoted(contents: &str, ids: &mut Ids) -> String {
     let is_number =
         contents.len() >= MIN_RANDOM_DIGITS && contents.bytes().all(|byte| byte.is_ascii_digit());
-    if is_number { short_number(contents) } else { format!("\"{contents}\"") }
+    if is_number { short_number(contents, ids) } else { format!("\"{contents}\"") }
 }
 
 /// Returns the length of the string at the beginning of a text, and its plain form.
-fn format_string(text: &str, has_bytes: bool) -> (usize, String) {
+fn format_string(text: &str, has_bytes: bool, ids: &mut Ids) -> (usize, String) {
     let Some(string) = string_at(text) else { return (1, "\"".to_owned()) };
     let contents = &string[1..string.len() - 1];
-    let bytes = has_bytes.then(|| unescape(contents)).flatten();
-    (string.len(), bytes.map_or_else(|| quoted(contents), |bytes| quoted(&readable(&bytes))))
+    let bytes = has_bytes.then(|| unescape(contents)).flatten().map(|it| readable(&it));
+    (string.len(), quoted(bytes.as_deref().unwrap_or(contents), ids))
 }
 
 /// Decodes the escapes in a byte string's `Debug` output.
@@ -133,7 +154,7 @@ fn unescape(text: &str) -> Option<Vec<u8>> {
 
 /// If a text begins with raw bytes as a list, returns its length and its plain form. The list may
 /// be cut off.
-fn format_byte_list(before: &str, text: &str) -> Option<(usize, String)> {
+fn format_byte_list(before: &str, text: &str, ids: &mut Ids) -> Option<(usize, String)> {
     let is_inside = |byte: &u8| byte.is_ascii_digit() || b", ".contains(byte);
     let end = 1 + text.bytes().skip(1).take_while(is_inside).count();
     let numbers = text[1..end].split_terminator(',').map(|number| number.trim().parse().ok());
@@ -142,8 +163,9 @@ fn format_byte_list(before: &str, text: &str) -> Option<(usize, String)> {
     let name = before.rsplit(|c| !is_identifier_char(c)).next()?;
     let is_raw =
         bytes.len() >= MIN_RAW_BYTES && (is_bytes_field(name) || has_encoded_string(&bytes));
-    let length = end + usize::from(text[end..].starts_with(']'));
-    is_raw.then(|| (length, quoted(&readable(&bytes))))
+    let word = is_raw.then(|| quoted(&readable(&bytes), ids))?;
+    let is_whole = text[end..].starts_with(']');
+    Some(if is_whole { (end + 1, word) } else { (end, word.replacen(" bytes #", "+ bytes #", 1)) })
 }
 
 /// Returns whether bytes have a string as the codec writes it: a length in 8 bytes, and that much
@@ -161,20 +183,30 @@ fn has_encoded_string(bytes: &[u8]) -> bool {
 
 /// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.
 pub fn message(json: &str) -> String {
-    if json == r#"{"Ok":null}"# {
+    message_among(json, &mut Ids::default())
+}
+
+/// Does what [`message`] does, for one of several messages that a reader compares.
+pub fn message_among(json: &str, ids: &mut Ids) -> String {
+    if matches!(json, r#"{"Ok":null  }"# | r#"{"Ok":null}"#) {
         return "Ok".to_owned();
     }
     let mut json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
     let mut text = String::with_capacity(json.len() + 8);
     while let Some(at) = find_byte(json, |byte| matches!(byte, b'"' | b',' | b':' | b'n')) {
         let (before, rest) = json.split_at(at);
+        if rest.starts_with('n')
+            && let Some((null, shown)) = NULLS.iter().find(|(null, _)| rest.starts_with(null))
+        {
+            text.extend([before, shown]);
+            json = &rest[null.len()..];
+            continue;
+        }
         let token;
-        let null = rest.starts_with("null").then_some("null");
-        (token, json) = rest.split_at(null.or(string_at(rest)).map_or(1, str::len));
+        (token, json) = rest.split_at(string_at(rest).map_or(1, str::len));
         let name = token.get(1..token.len() - 1).unwrap_or_default();
         text += before;
         text += match token.as_bytes() {
-            b"null" => NO_VALUE,
             b"," => ", ",
             b":" => "=",
             // The key of a map keeps its quotes, unless it looks like the name of a field.
@@ -187,7 +219,7 @@ pub fn message(json: &str) -> String {
             _ => token,
         };
     }
-    plain(&(text + json))
+    plain_among("", &(text + json), ids)
 }
 
 /// Returns whether a name may have this character.

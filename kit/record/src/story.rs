@@ -20,6 +20,10 @@ pub struct Story {
     pub names: Vec<(u64, String)>,
     /// The states of the servers at `end`, as far as they fit into a report.
     pub states: Vec<(u64, String)>,
+    /// The same states by field, for a table. Empty in older files.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<crate::progress::Field>,
     /// When these states were read. This is before `end` if a server is down or locked.
     pub seen: Vec<(u64, u64)>,
     /// From `lab explain`: the beginning and the end of the deciding moment.

@@ -12,7 +12,7 @@ use crate::server::TICK_INTERVAL;
 /// client does not spend much of the run waiting at a partitioned server.
 pub(crate) const DECISION_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The argument of a read. A report would show `()` as `<no value>`.
+/// The argument of a read. In a report, it says more than `()` would.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Read {}
 

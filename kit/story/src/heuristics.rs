@@ -14,9 +14,6 @@ pub(crate) const SHARD_COUNTS: RangeInclusive<usize> = 10..=12;
 
 pub(crate) const CONFIG_NUM_FIELD: &str = "num";
 
-/// `Err(())`, or an error without fields such as rsm's `NotLeader`.
-pub(crate) const EMPTY_ERROR: &str = "Err=<no value>";
-
 /// A state field that never decreases within one incarnation of a server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Counter {
@@ -132,7 +129,7 @@ pub(crate) fn is_rejection(flag: &str) -> bool {
             name == "ok" || ["granted", "success", "accepted"].iter().any(|it| name.ends_with(it))
         }
         "true" => ["reject", "refus", "wrong"].iter().any(|it| name.starts_with(it)),
-        "ok" | "success" | "none" | "null" | NO_VALUE | "leader" => false,
+        "ok" | "success" | "none" | "null" | "()" | NO_VALUE | "leader" => false,
         _ => name.starts_with("err") || mentions_leader(value),
     }
 }

@@ -1,15 +1,65 @@
 //! Tokenizes, searches and abbreviates the formatted payloads of RPCs and state dumps.
 
+mod difference;
+
 use printing::without_middle;
 use record::debug::{self, Group, Item, Part, Shape, string_at};
 pub(crate) use record::payload_text::is_identifier_char;
-use record::payload_text::{SHOWN_DIGITS, is_id};
-pub use record::payload_text::{message, plain, plain_field};
+use record::payload_text::{self, SHOWN_DIGITS, is_id};
 
+pub(crate) use self::difference::shorten_apart;
 use crate::heuristics;
 
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
 pub(crate) const SHORT_LIST_LEN: usize = 30;
+
+/// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.
+pub fn message(json: &str) -> String {
+    hide_binary(&payload_text::message(json), &[])
+}
+
+/// Replaces binary data by its length and hash, and random numbers by their last digits.
+pub fn plain(text: &str) -> String {
+    plain_field("", text)
+}
+
+/// Does what [`plain`] does, for the value of the field with this name.
+pub fn plain_field(name: &str, text: &str) -> String {
+    hide_binary(&payload_text::plain_field(name, text), &[])
+}
+
+/// Drops the printable parts of binary data, except for the `wanted` values. Steps keep all parts,
+/// so that a key can be found in an encoded shard.
+pub(crate) fn hide_binary(mut text: &str, wanted: &[String]) -> String {
+    let mut shown = String::new();
+    while payload_text::contains(text, " bytes #")
+        && let Some(at) = text.find('"')
+    {
+        // The last string of a message may be cut off.
+        let string = string_at(&text[at..]).unwrap_or(&text[at..]);
+        shown += &text[..at];
+        text = &text[at + string.len()..];
+        let Some(label) = binary_label(&string[1..]) else {
+            shown += string;
+            continue;
+        };
+        shown += label.trim_end_matches('>');
+        let mut separator = " with";
+        for value in wanted.iter().filter(|it| !label.contains(*it) && mentions(string, it)) {
+            shown += &format!("{separator} \"{}\"", without_middle(value, SHORT_LIST_LEN / 2));
+            separator = " and";
+        }
+        shown.push('>');
+    }
+    shown + text
+}
+
+/// Returns the length and the hash with which [`printing::readable`] begins binary data.
+fn binary_label(string: &str) -> Option<&str> {
+    let rest =
+        string.strip_prefix('<')?.trim_start_matches(|c: char| c.is_ascii_digit() || c == '+');
+    string.split_inclusive('>').next().filter(|_| rest.starts_with(" bytes #"))
+}
 
 /// Formats a key or value as it appears in steps. Messages keep only the ends of a long string.
 pub(crate) fn normalize_string(string: &str) -> String {
@@ -55,7 +105,8 @@ pub(crate) fn tokens(mut text: &str) -> Vec<&str> {
     while let Some(at) = text.find(|c| c == '"' || c == '…' || is_identifier_char(c)) {
         text = &text[at..];
         if let Some(string) = string_at(text) {
-            all.extend(string[1..string.len() - 1].split('·').filter(|part| !part.is_empty()));
+            let parts = string[1..string.len() - 1].split('·');
+            all.extend(parts.filter(|part| !part.is_empty() && binary_label(part).is_none()));
             text = &text[string.len()..];
             continue;
         }
@@ -90,6 +141,7 @@ pub(crate) fn mentions(text: &str, value: &str) -> bool {
 /// Truncates the lists, maps and strings in a text, but keeps all fields. A list keeps its first
 /// items up to `budget / 4` bytes, its last ones up to `budget`, and a few with a `wanted` value.
 pub fn shorten(text: &str, budget: usize, wanted: &[String]) -> String {
+    let text = &hide_binary(text, wanted);
     let abbreviator = Abbreviator { budget, wanted };
     Vec::from_iter(debug::parse(text).iter().map(|item| abbreviator.shorten_item(item))).join(",")
 }

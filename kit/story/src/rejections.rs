@@ -7,7 +7,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
-use record::payload_text::NO_VALUE;
+use record::payload_text::is_null;
 
 use crate::heuristics;
 
@@ -49,7 +49,8 @@ pub fn refusal(reply: &str) -> Option<&str> {
 /// Returns whether a JSON reply looks like a rejection by a server that is not the leader.
 pub(crate) fn is_wrong_leader(json: &str) -> bool {
     let reply = crate::message(json);
-    reply == heuristics::EMPTY_ERROR
+    // An error without fields, such as rsm's `NotLeader`, is recorded like `()`.
+    reply.strip_prefix("Err=").is_some_and(is_null)
         || Rejections::default().flags(&reply).into_iter().any(heuristics::mentions_leader)
 }
 
@@ -64,7 +65,7 @@ fn flags(reply: &str) -> Vec<&str> {
         }
         let word = value.trim_matches('"');
         let is_word = word.len() > 1 && word.chars().all(|c| c.is_alphabetic() || c == '_');
-        if is_word || value == NO_VALUE {
+        if is_word || is_null(value) {
             all.push(field);
         }
         // A map may hold the replies to other requests.

@@ -329,9 +329,9 @@ impl<'a> ReportView<'a> {
 
     fn format_call(&self, index: usize, call: &Call) -> String {
         let arrived = self.steps[index].at;
-        let brief = |json: &str| match json {
-            "null" => String::new(),
-            _ => without_middle(&message(json), MESSAGE_CHARS),
+        let brief = |json: &str| match message(json).as_str() {
+            "()" => String::new(),
+            text => printing::with_hashed_middle(text, MESSAGE_CHARS),
         };
         let reply = match &call.reply {
             None => "no reply".to_owned(),

@@ -129,10 +129,10 @@ caught!(
     snapshots,
     broken(Mistake::SendsWithLock),
     SEEDS,
-    "deadlock: 'S",
-    " interceptor' #",
-    " receives, which it last did at ",
-    " for the lock that 'S",
+    "deadlock: two threads of S",
+    " interceptor') holds the lock that it took at ",
+    " receives",
+    " waits for the lock of #",
     "hint: release the lock before the send"
 );
 caught!(

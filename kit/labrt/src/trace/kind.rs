@@ -60,6 +60,11 @@ impl Kind {
         Kind { name, fields, hash: fnv1a_hash(name) }
     }
 
+    /// Returns this kind under another name. It adds the same value to the hash of a trace.
+    pub(crate) const fn renamed(&self, name: &'static str) -> Self {
+        Kind { name, ..*self }
+    }
+
     /// Returns the name in reports and bundles.
     pub fn name(&self) -> &'static str {
         self.name

@@ -36,11 +36,11 @@ fn a_cycle_of_mutexes_is_reported_when_it_closes() {
     assert_message_contains(
         &failure,
         &[
-            "deadlock: ",
-            "'left' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
-            "for the lock that 'right' #2 took at kit/labrt/tests/labrt/deadlocks.rs:",
-            "'right' #2 waits at kit/labrt/tests/labrt/deadlocks.rs:",
-            "for the lock that 'left' #1 took at kit/labrt/tests/labrt/deadlocks.rs:",
+            "deadlock: two threads wait for each other\n",
+            "and waits for the lock of #2 at kit/labrt/tests/labrt/deadlocks.rs:",
+            "#2 ('right') holds the lock that it took at kit/labrt/tests/labrt/deadlocks.rs:",
+            "and waits for the lock of #1 at kit/labrt/tests/labrt/deadlocks.rs:",
+            "#1 ('left') holds the lock that it took at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
@@ -87,10 +87,10 @@ fn a_cycle_through_a_join_is_reported_when_it_closes() {
     assert_message_contains(
         &failure,
         &[
-            "deadlock: ",
-            "'closer' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
-            "for the end of 'worker' #2, which was spawned at kit/labrt/tests/labrt/deadlocks.rs:",
-            "for the lock that 'closer' #1 took at kit/labrt/tests/labrt/deadlocks.rs:",
+            "deadlock: two threads wait for each other\n",
+            "and waits for the end of #2 at kit/labrt/tests/labrt/deadlocks.rs:",
+            "#2 ('worker') waits for the lock of #1 at kit/labrt/tests/labrt/deadlocks.rs:",
+            "#1 ('closer') holds the lock that it took at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
@@ -114,18 +114,16 @@ fn spawn_send_lock_cycle(capacity: usize, receive: fn(&Receiver<u32>) -> Option<
     });
 }
 
-/// Checks the first two lines about the threads of [`spawn_send_lock_cycle`].
+/// Checks the message about the threads of [`spawn_send_lock_cycle`].
 fn assert_names_both_threads(failure: &Failure) {
-    let lines: Vec<&str> = failure.message.lines().collect();
-    let parts =
-        |line: usize| lines[line].split("kit/labrt/tests/labrt/deadlocks.rs:").collect::<Vec<_>>();
-    let [first, second] = [parts(0), parts(1)];
-    assert_eq!((first.len(), second.len()), (3, 3), "{failure}");
-    assert_eq!(first[0], "deadlock: 'applier' #1 waits at ", "{failure}");
-    assert!(first[1].ends_with(" until 'service' #2 receives, which it last did at "), "{failure}");
-    assert_eq!(second[0], "  'service' #2 waits at ", "{failure}");
-    assert!(second[1].ends_with(" for the lock that 'applier' #1 took at "), "{failure}");
-    assert!(!failure.message.contains("release the lock"), "{failure}");
+    let parts = failure.message.split("kit/labrt/tests/labrt/deadlocks.rs:");
+    let parts = Vec::from_iter(parts.map(|part| part.trim_start_matches(char::is_numeric)));
+    assert_eq!(
+        parts.join("LINE"),
+        "deadlock: two threads wait for each other\n\
+         #1 ('applier') holds the lock that it took at LINE, and waits at LINE until #2 receives\n\
+         #2 ('service') waits for the lock of #1 at LINE"
+    );
 }
 
 #[test]
@@ -197,7 +195,7 @@ fn a_lock_that_is_often_held_for_a_while_is_reported() {
         hold_lock_across_timeouts,
         &[
             " % of the time, threads wait for the lock taken at kit/labrt/tests/labrt/deadlocks.rs:",
-            ", while its holder waits in Receiver::recv at kit/labrt/tests/labrt/deadlocks.rs:",
+            ", while its holder waits in Receiver::recv_timeout at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
 }
@@ -319,8 +317,8 @@ fn a_cycle_through_a_call_is_reported_unless_the_call_ends() {
     assert_message_contains(
         &failure,
         &[
-            "deadlock: 'main' #0 waits for the reply to Raft.RequestVote",
-            "'handler' #1 waits at kit/labrt/tests/labrt/deadlocks.rs:",
+            "and waits for the reply to Raft.RequestVote",
+            "#1 ('handler') waits for the lock of #0 at kit/labrt/tests/labrt/deadlocks.rs:",
         ],
     );
     let advice = ["release the lock before a call"];

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
-use record::payload_text::{NO_VALUE, fields, is_id};
+use record::payload_text::{fields, is_id, is_null};
 use record::progress::Messages;
 
 use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
@@ -186,7 +186,8 @@ pub(super) fn reply_kind(json: &str) -> String {
         let word = value.trim_matches('"');
         let is_variant =
             word.starts_with(char::is_uppercase) && word.chars().all(char::is_alphabetic);
-        if matches!(value, "true" | "false" | NO_VALUE)
+        if matches!(value, "true" | "false")
+            || is_null(value)
             || is_variant && word.len() <= MAX_VARIANT_LEN
         {
             kind += &format!("{name}{}{word} ", if name.is_empty() { "" } else { "=" });

@@ -84,8 +84,10 @@ impl Threads {
             }
             What::Alive { operation, since, holder } => {
                 let Some(party) = self.party(step) else { return };
-                let receiver =
-                    self.last_receivers.get(&step.thread).filter(|_| operation == SEND_OP);
+                let receiver = self
+                    .last_receivers
+                    .get(&step.thread)
+                    .filter(|_| operation.starts_with(SEND_OP));
                 let blocked_on = holder.map(|holder| (holder, "the holder of the lock"));
                 let blocked_on =
                     blocked_on.or(receiver.map(|&receiver| (receiver, "the last receiver")));
@@ -181,14 +183,14 @@ impl Threads {
     /// Returns whether a caller or the test needs the result of a thread, or it has one to send.
     pub(super) fn is_awaited(&self, thread: u64) -> bool {
         matches!(self.origin(thread), Origin::Test | Origin::Server { is_handler: true, .. })
-            || self.live.get(&thread).is_some_and(|live| live.operation == SEND_OP)
+            || self.live.get(&thread).is_some_and(|live| live.operation.starts_with(SEND_OP))
     }
 
     /// Returns whether a thread of a pool waits for the lock under which another one waits for work.
     pub(super) fn is_idle_worker(&self, thread: u64) -> bool {
         let Some((holder, _)) = self.live[&thread].blocked_on else { return false };
         let spawned_at = |id| self.background.iter().find(|it| it.1 == id).map(|it| &it.2);
-        self.live.get(&holder).is_some_and(|it| it.operation == "Receiver::recv")
+        self.live.get(&holder).is_some_and(|it| it.operation.starts_with("Receiver::recv"))
             && spawned_at(thread).is_some_and(|site| Some(site) == spawned_at(holder))
     }
 

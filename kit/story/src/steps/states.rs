@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use record::description::{self, Change};
+use record::payload_text::plain_among;
 
 use super::{Event, Kind, Party, Steps, site_of};
-use crate::payload;
 
 /// A thread's changes belong to one step only within this time.
 const MILLISECOND: u64 = 1_000_000;
@@ -30,9 +30,9 @@ impl Steps {
             return;
         }
         for change in &mut changes {
-            change.old = payload::plain_field(&change.path, &change.old);
-            change.new = payload::plain_field(&change.path, &change.new);
-            change.path = payload::plain(&change.path);
+            change.old = plain_among(&change.path, &change.old, &mut self.ids);
+            change.new = plain_among(&change.path, &change.new, &mut self.ids);
+            change.path = plain_among("", &change.path, &mut self.ids);
         }
         let has_site = restart.is_none() && !is_mixed;
         let site: Arc<str> = if has_site { site_of(event).into() } else { Arc::default() };

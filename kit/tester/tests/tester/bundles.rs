@@ -160,7 +160,7 @@ fn trace_names_server_thread_and_call_site() {
     let site = persist["site"].as_str().expect("`site` is a string");
     assert!(site.starts_with("kit/tester/tests/tester/counter.rs:"), "{site}");
     assert_eq!((&find("send")["server"], &find("send")["to"]), (&Value::Null, &0.into()));
-    assert_eq!(find("request")["text"], "Counter.Get null");
+    assert_eq!(find("request")["text"], "Counter.Get null  ");
     assert_eq!((&find("crash")["peer"], &find("boot")["incarnation"]), (&2.into(), &1.into()));
     // The first timer event is the arrival of the first request, in its handler's thread.
     assert_eq!(find("timer")["thread"], persist["thread"]);

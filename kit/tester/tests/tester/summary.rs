@@ -261,7 +261,7 @@ fn never_returns(ctx: &Context) {
 
 #[test]
 fn timeout_summary_shows_the_wait_and_its_replies() {
-    let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× <no value>"#];
+    let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× None"#];
     assert_lines(&report!(never_returns), &steps);
 }
 
@@ -278,7 +278,7 @@ fn gets_a_duplicate(ctx: &Context) {
 #[test]
 fn a_duplicate_request_is_labelled() {
     let steps = [
-        r#"test → S0 Append ["k", "once"] ⇒ <no value>"#,
+        r#"test → S0 Append ["k", "once"] ⇒ ()"#,
         r#"S0: data["k"] = "once""#,
         "(the network's duplicate of a request sent at 0.000",
         r#"S0: data["k"] "once" → "onceonce""#,
@@ -401,7 +401,7 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
     assert!(after_bundle.unwrap().contains("timeline.html"), "{report}");
     let lost = report.lines().find(|line| line.contains("(request lost)")).unwrap().trim();
     let found = run("LAB_GREP", r#""second"] ->"#).unwrap();
-    assert_lines(&found, &["2 matches", "⇒ <no value>", lost]);
+    assert_lines(&found, &["2 matches", "⇒ ()", lost]);
     let write = found.lines().find(|line| line.contains(r#"| S0: data["k"] "first" →"#)).unwrap();
     let bundle = report.lines().find_map(|line| line.strip_prefix("bundle ")).unwrap();
     assert_lines(&std::fs::read_to_string(format!("{bundle}/story.txt")).unwrap(), &[write, lost]);

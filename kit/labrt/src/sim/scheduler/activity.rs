@@ -17,10 +17,11 @@ pub(super) fn describe_activity(thread: &Thread) -> String {
             file_and_line(call.site)
         );
     }
+    let name = thread.operation_kind().name();
     match thread.state {
         ThreadState::Runnable if operation == ThreadOperation::Start => "has not started".into(),
-        ThreadState::Runnable => format!("can run, after {} at {site}", operation.name()),
+        ThreadState::Runnable => format!("can run, after {name} at {site}"),
         _ if operation == ThreadOperation::Stall => "is stalled by the test".into(),
-        _ => format!("waits in {} at {site}", operation.name()),
+        _ => format!("waits in {name} at {site}"),
     }
 }

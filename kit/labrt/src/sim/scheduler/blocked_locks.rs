@@ -53,8 +53,8 @@ pub(super) fn describe(scheduler: &Scheduler, min_wait: u64) -> Option<String> {
 /// Whether two threads are idle workers of a pool that shares a receiver under a mutex. The lock's
 /// call site alone does not show this, because all threads may lock through one helper.
 pub(super) fn are_idle_workers(waiter: &Thread, holder: &Thread, taken_at: CallSite) -> bool {
-    use ThreadOperation::{Receive, Select, SelectFromList};
-    matches!(holder.operation, Receive | Select | SelectFromList)
+    use ThreadOperation::{Receive, ReceiveTick, Select, SelectFromList};
+    matches!(holder.operation, Receive | ReceiveTick | Select | SelectFromList)
         && holder.call.is_none()
         && waiter.site == taken_at
         && waiter.spawned_at == holder.spawned_at
@@ -140,14 +140,10 @@ pub(super) fn suggest_fix<'a>(
         _ if is_delayed_by_test(holder) => return None,
         ThreadOperation::Sleep if holder.call.is_none() => "release the lock before the sleep",
         _ if !is_wanted => return None,
-        _ if holder.call.is_some() => {
-            "release the lock before a call, because a handler needs this lock"
-        }
-        ThreadOperation::Send => {
-            "release the lock before the send, because the receiver needs this lock"
-        }
+        _ if holder.call.is_some() => "release the lock before a call, because a handler needs it",
+        ThreadOperation::Send => "release the lock before the send, because the receiver needs it",
         ThreadOperation::Join => {
-            "release the lock before the join, because the other thread needs this lock"
+            "release the lock before the join, because the other thread needs it"
         }
         _ => return None,
     })

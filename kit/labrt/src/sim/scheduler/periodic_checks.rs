@@ -31,7 +31,7 @@ impl Scheduler {
         self.last_check_nanos.store(self.now, Relaxed);
         self.slow_locks.sample(&self.threads);
         wait_cycles::find(self, DEADLOCK_TIMEOUT_NANOS)
-            .map(|cycle| report::channel_or_rpc_cycle(self, &cycle))
+            .map(|cycle| report::channel_or_rpc_cycle(&cycle))
     }
 }
 
