@@ -27,7 +27,7 @@
 //! | 3A | the service, correct in spite of crashes and lost messages | `cargo test -p kvraft 3A` |
 //! | 3B | snapshots, so that Raft's log stays small | `cargo test -p kvraft 3B` |
 //!
-//! `LAB_RUNS=100 cargo test -p kvraft 3A` runs each test with 100 seeds.
+//! `LAB_RUNS=10 cargo test -p kvraft 3A` runs each test with ten seeds.
 //!
 //! # What the tests need
 //!

@@ -26,7 +26,7 @@
 //! | 4B | the service, correct in spite of crashes and lost messages | `cargo test -p kvraft1 4B` |
 //! | 4C | snapshots, so that Raft's log stays small | `cargo test -p kvraft1 4C` |
 //!
-//! `LAB_RUNS=100 cargo test -p kvraft1 4B` runs each test with 100 seeds.
+//! `LAB_RUNS=10 cargo test -p kvraft1 4B` runs each test with ten seeds.
 //!
 //! # What the tests need
 //!
