@@ -27,8 +27,8 @@
 //!   the coordinator gives the task to another worker. It must not do so earlier.
 //! * No process may read an incomplete file. Write each file under a temporary name,
 //!   and rename it when it is complete. Two workers may run the same task, so the
-//!   temporary name must be unique. It must not begin with `mr-out`. For the `_X` tests, let
-//!   the coordinator rename the outputs: see the handbook.
+//!   temporary name must be unique. It must not begin with `mr-out`. In the `_X` tests, a slow
+//!   worker must not replace the output of a later job.
 //! * Workers exit when the job is done, and not before. A call that returns `None` means
 //!   that the coordinator has exited, so the job is done.
 //!
