@@ -9,6 +9,9 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
 use crate::catalogue::{Fact, Occurrences, Pattern};
 
+/// A row that ends with a colon before this column has not been wrapped.
+const MIN_WRAPPED_WIDTH: usize = 70;
+
 /// The functions of the patched files.
 #[derive(Default)]
 pub(super) struct FunctionIndex(Vec<Function>);
@@ -75,8 +78,12 @@ impl Function {
 }
 
 pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> bool {
+    let mut all = statements(report);
+    if !matches!(fact.occurrences, Occurrences::Never) {
+        all = evidence(&all);
+    }
     let mut count = 0;
-    for line in &lines_with_remarks(report) {
+    for line in &all {
         if fact
             .alternatives
             .iter()
@@ -91,19 +98,51 @@ pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> 
     }
 }
 
-/// Returns the lines of a report. A remark such as `(reply lost)` belongs to its step, even if it
-/// did not fit on that line.
-fn lines_with_remarks(report: &str) -> Vec<String> {
-    let mut lines: Vec<String> = Vec::new();
-    for line in report.lines() {
-        match lines.last_mut() {
-            Some(last) if line.starts_with(' ') && line.trim_start().starts_with('(') => {
-                last.push_str(line);
+/// Splits an output into its steps, table rows and sentences, and joins the rows of each.
+fn statements(output: &str) -> Vec<String> {
+    let mut all: Vec<String> = Vec::new();
+    let (mut margin, mut is_in_step) = (0, false);
+    for row in output.lines() {
+        let text = row.trim_start_matches([' ', '>']);
+        let indent = row.len() - text.len();
+        // The items of a list and the rows of a table are indented below their heading too.
+        let is_item = text.starts_with("- ") || text.contains("  ");
+        let continues = margin > 0 && indent > margin && (is_in_step || !is_item);
+        match all.last_mut() {
+            Some(last) if continues && !begins_step(text) => *last += &format!(" {text}"),
+            _ => {
+                (margin, is_in_step) = (indent, begins_step(text));
+                all.push(text.to_owned());
+                // This is a heading, unless its sentence is wrapped at the colon.
+                if text.ends_with(':') && row.chars().count() < MIN_WRAPPED_WIDTH && !is_in_step {
+                    margin = 0;
+                }
             }
-            _ => lines.push(line.to_owned()),
         }
     }
-    lines
+    all
+}
+
+fn begins_step(text: &str) -> bool {
+    let mut words = text.split_whitespace();
+    words.next().is_some_and(|number| number.parse::<u64>().is_ok())
+        && words.next().is_some_and(|time| time.contains('.') && time.parse::<f64>().is_ok())
+}
+
+/// Returns the statements of the report itself, without its footer, its repeated headline and the
+/// names of hidden fields.
+fn evidence(all: &[String]) -> Vec<String> {
+    let is_start = |it: &String| it.starts_with("--- FAIL") || it.starts_with("TODO ");
+    let report = &all[all.iter().rposition(is_start).unwrap_or(0)..];
+    let headline = report.get(1).filter(|_| report[0].starts_with("--- FAIL"));
+    let mut kept = Vec::new();
+    for (at, text) in report.iter().take_while(|it| !it.starts_with("seed 0x")).enumerate() {
+        let is_repeated = at > 1 && headline.is_some_and(|it| text.contains(it));
+        if !is_repeated && !text.starts_with("fields not shown") {
+            kept.push(text.clone());
+        }
+    }
+    kept
 }
 
 fn has_pattern(line: &str, pattern: &Pattern, functions: &FunctionIndex) -> bool {
@@ -143,7 +182,12 @@ mod tests {
             ("rule 1", "rule 12, rule 1.", "rule 12"),
             ("log", "log=[]", "prev_log_index"),
             ("S4 + waits", "waits: S4", "S4\nwaits"),
-            ("Put + lost", "Put\n  (reply lost)", "Put\n  Get (reply lost)"),
+            ("Put + lost", "> 9 0.1 Put\n    S0: a\n    lost", " 10 0.1 Put\n  9 0.2 lost"),
+            ("a vote", "  has a\n    vote", "  has a\n  vote"),
+            ("log + 3", " at 1 s:\n  log  2\n    3", " at 1 s:\n  log  2\n  term  3"),
+            ("log", " log  2", " fields not shown: a,\n   log"),
+            ("S2", "--- FAIL\n S2", "S2\n--- FAIL\n a\nseed 0x1\nLAB_GREP=S2"),
+            ("twice S2", "--- FAIL\n S2 a\n S2 b", "--- FAIL\n S2 a\n b\n S2 a"),
             ("a + b | c", "c", "a"),
             ("twice vote", "vote\nvote", "vote vote"),
             ("never saved", "unsaved", "not saved"),
