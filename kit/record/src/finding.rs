@@ -234,6 +234,14 @@ pub struct Breach {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<(u64, u64)>,
+    /// The number of the thread that took the lock. `None` for a start, and for a wrong request.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub thread: Option<u64>,
+    /// The instance, if the server runs many instances of its protocol.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub index: Option<u64>,
 }
 
 /// A numbered rule of a lab.

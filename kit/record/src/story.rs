@@ -36,6 +36,10 @@ pub struct Story {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub life: Option<Life>,
+    /// If the briefs of some steps are rows of a table: the names of its columns, aligned.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub columns: String,
     /// A custom report that the test formatted itself. Replaces the steps and states.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -90,8 +94,16 @@ pub struct Passage {
     pub number: usize,
     /// What happens. A second line says what changes.
     pub text: String,
-    /// The same with fewer fields, for a report. Empty in older files.
+    /// The same with fewer fields, for a report. Empty in older files, and if no report has the step.
     pub brief: String,
+    /// Whether a report leaves this step out.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_extra: bool,
+    /// Whether this step breaks a rule or panics.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_marked: bool,
     /// 0 for the step that is most important, 1 for the next, and so on.
     pub rank: usize,
     /// The servers that take part.

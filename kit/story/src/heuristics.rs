@@ -99,6 +99,16 @@ pub(crate) fn is_shard_item(path: &str, shard: u64) -> bool {
     path.contains(&format!("shards[{shard}]"))
 }
 
+/// Returns whether the path of a change leads into the item with this number, as `slots[4].promised` does.
+pub(crate) fn is_in_item(path: &str, index: u64) -> bool {
+    path.contains(&format!("[{index}]"))
+}
+
+/// Returns whether the result of a call such as Raft's `start` has this term.
+pub(crate) fn has_term(result: &str, term: &str) -> bool {
+    result.rsplit_once("term=").is_some_and(|(_, own)| own == term)
+}
+
 /// Returns whether a field has the groups of a configuration, with the names of their servers.
 pub(crate) fn mentions_groups(name: &str) -> bool {
     name.contains("groups")

@@ -5,7 +5,9 @@
 
 pub(crate) mod groups;
 mod operations;
+pub(crate) mod table;
 mod transfers;
+mod value_changes;
 
 use record::description::Change;
 use record::story::Life;
@@ -14,8 +16,10 @@ use record::{FailureKind, Finding, WriteRole};
 use crate::causes::latest_fault;
 use crate::evidence::Evidence;
 use crate::heuristics::{self, CONFIG_NUM_FIELD};
+use crate::named::Named;
 use crate::payload;
 use crate::run_stats::Run;
+use crate::selection::{MAX_STEPS, distinct};
 use crate::steps::{Kind, Step};
 use groups::Groups;
 use operations::{Operation, Operations};
@@ -105,7 +109,8 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
         transfers,
     };
     let steps = history.ranked_steps();
-    let mut evidence = history.evidence(&steps);
+    let named = history.named_steps(&steps);
+    let mut evidence = Evidence { named, ..history.evidence(&steps) };
     // Steps name threads, but a history names clerks. The test's thread may use any clerk.
     if let (Some(op), Some(recorded)) = (wrong_op, finding.operations.first())
         && run[op.start].thread == 0
@@ -172,7 +177,7 @@ impl KeyHistory<'_> {
         if let Some(&first) = deposed.first() {
             steps.retain(|&it| it >= since.min(first) || self.run[it].call.is_some());
         }
-        dedup_and_limit(steps)
+        distinct(steps, MAX_STEPS)
     }
 
     /// The wrong reply, the rest of its operation, and the writes that it contradicts.
@@ -322,7 +327,11 @@ fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
     steps.extend(writes.filter(|&call| run[call].t >= since));
     steps.extend(ops.history(key));
     let info = TargetKey { key, has_keys: true, shard: run[latest].shard, read: latest }.metadata();
-    Some((dedup_and_limit(steps), Evidence { key_info: Some(info), ..Evidence::default() }))
+    let named = Named { marked: Some(panic), ..Named::default() };
+    Some((
+        distinct(steps, MAX_STEPS),
+        Evidence { named, key_info: Some(info), ..Evidence::default() },
+    ))
 }
 
 /// Returns the step in which a controller first shows a configuration, and the requests that were
@@ -337,22 +346,12 @@ fn config_origin(run: &Run, ops: &Operations, num: u64) -> Vec<usize> {
     let waiting = writes.filter(|&call| call < made && run[call].answered_at >= run[made].t);
     let mut steps = Vec::from_iter(waiting.chain([made]));
     steps.reverse();
-    dedup_and_limit(steps)
+    distinct(steps, MAX_STEPS)
 }
 
 fn has_configuration(step: &Step, num: u64) -> bool {
     step.texts().any(|it| heuristics::has_config(it, num))
         || step.reply.as_ref().is_some_and(|it| heuristics::is_config(it, num))
-}
-
-fn dedup_and_limit(steps: Vec<usize>) -> Vec<usize> {
-    let mut distinct = Vec::new();
-    for step in steps {
-        if distinct.len() < crate::selection::MAX_STEPS && !distinct.contains(&step) {
-            distinct.push(step);
-        }
-    }
-    distinct
 }
 
 /// Returns the latest restart of a call's server, and the latest snapshot it installed afterwards.

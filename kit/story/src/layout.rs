@@ -4,10 +4,13 @@ use std::cmp::Reverse;
 
 use record::debug::{self, Part, Shape, string_at};
 
-use crate::payload::{SHORT_LIST_LEN, shorten};
+use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart};
 
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
+
+/// A snapshot may change thousands of fields, and it takes time to try each.
+const MAX_FIELDS: usize = 30;
 
 /// How informative a field is. Fields with a low priority are dropped first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -21,6 +24,8 @@ pub(crate) enum Priority {
     Status,
     /// The field contains a value involved in the failure.
     Top,
+    /// The step was chosen for this field, so it is never dropped.
+    Required,
 }
 
 /// Fixed text interleaved with lists of fields that may be dropped to save space.
@@ -28,6 +33,8 @@ pub(crate) enum Priority {
 pub(crate) struct Layout {
     /// Each list of fields, with the fixed text before it.
     segments: Vec<(String, Vec<(String, Priority)>)>,
+    /// The fields of the other steps. A shortened field must not look like a different one of these.
+    pub(crate) neighbours: Vec<String>,
 }
 
 impl Layout {
@@ -59,16 +66,35 @@ impl Layout {
                 kept.push("..");
             }
             text += words;
-            text += &Vec::from_iter(kept.into_iter().map(without_equal_sides)).join(", ");
+            text += &kept.join(", ");
         }
         printing::escaped(&text).into_owned()
+    }
+
+    /// Shortens a field so that it differs from its neighbours, and a change so that its sides differ.
+    fn shorten_field(&self, field: &str, form: &dyn Fn(&str) -> String) -> String {
+        let short = form(field);
+        if short == field {
+            return short;
+        }
+        if let Some(path) = path_of_equal_sides(&short)
+            && let Some((old, new)) = field.strip_prefix(path).and_then(|it| it.split_once(" → "))
+        {
+            return format!("{path}{}", shorten_apart(&[old, new], form).join(" → "));
+        }
+        let name_len = field.find('=').filter(|&at| field[..at].chars().all(is_identifier_char));
+        let (name, value) = field.split_at(name_len.map_or(0, |at| at + 1));
+        let mut values = vec![value];
+        values.extend(self.neighbours.iter().filter_map(|it| it.strip_prefix(name)));
+        format!("{name}{}", shorten_apart(&values, form)[0])
     }
 
     /// Returns the text with all fields.
     pub(crate) fn render(&self, form: &dyn Fn(&str) -> String) -> String {
         let segments = self.segments.iter().map(|(_, fields)| fields);
-        let forms: Vec<Vec<_>> =
-            segments.map(|it| it.iter().map(|it| form(&it.0)).collect()).collect();
+        let forms: Vec<Vec<_>> = segments
+            .map(|it| it.iter().map(|it| self.shorten_field(&it.0, form)).collect())
+            .collect();
         self.render_selected(&|list, at| Some(&forms[list][at]))
     }
 
@@ -94,17 +120,20 @@ impl Layout {
             shown.push(vec![None; fields.len()]);
             for (at, (text, priority)) in fields.iter().enumerate() {
                 let forms = [
-                    shorten(text, LIST_BYTES, wanted),
-                    shorten(&collapse(text), LIST_BYTES, wanted),
+                    self.shorten_field(text, &|it| shorten(it, LIST_BYTES, wanted)),
+                    self.shorten_field(text, &|it| shorten(&collapse(it), LIST_BYTES, wanted)),
                 ];
                 // Structs mostly begin with what matters most.
                 order.push((Reverse(*priority), at, list, forms));
             }
         }
         order.sort_unstable();
+        order.truncate(MAX_FIELDS);
         for max_len in [width, 2 * width] {
-            for (_, at, list, forms) in &order {
-                if shown[*list].iter().all(Option::is_none) {
+            for (Reverse(priority), at, list, forms) in &order {
+                if *priority == Priority::Required {
+                    shown[*list][*at] = Some(forms[usize::from(forms[0].len() > max_len)].as_str());
+                } else if shown[*list].iter().all(Option::is_none) {
                     let form = forms.iter().find(|form| form.len() <= max_len);
                     shown[*list][*at] = form.map(String::as_str);
                 }
@@ -115,7 +144,7 @@ impl Layout {
         // A long value must not crowd out other fields, unless it is involved in the failure.
         let mut tries = Vec::new();
         for (Reverse(priority), at, list, forms) in &order {
-            let forms = if *priority == Priority::Top { &forms[..] } else { &forms[1..] };
+            let forms = if *priority >= Priority::Top { &forms[..] } else { &forms[1..] };
             tries.push((at, list, forms));
         }
         tries.extend(order.iter().map(|(_, at, list, forms)| (at, list, &forms[..1])));
@@ -136,10 +165,12 @@ impl Layout {
 
 /// Rewords a change whose abbreviated sides are equal, such as `config {..} → {..}`.
 pub(crate) fn without_equal_sides(field: &str) -> String {
-    match field.split_once(" → ").and_then(|(before, new)| before.strip_suffix(new)) {
-        Some(path) if path.ends_with(' ') => format!("{path}changes"),
-        _ => field.to_owned(),
-    }
+    path_of_equal_sides(field).map_or_else(|| field.to_owned(), |path| format!("{path}changes"))
+}
+
+fn path_of_equal_sides(change: &str) -> Option<&str> {
+    let (before, new) = change.split_once(" → ")?;
+    before.strip_suffix(new).filter(|path| path.ends_with(' '))
 }
 
 /// Replaces the long groups of a field: a list by its length, and any other by `..`.
@@ -248,7 +279,9 @@ mod tests {
         layout.push_text("");
         let [old, new] = [1, 2].map(|n| format!("\"{0}{n}{0}\"", "x".repeat(50)));
         layout.push_field(format!("value {old} → {new}"), Priority::Normal);
-        assert_eq!(layout.fit(1, 80, &[]), "value changes");
+        let text = layout.fit(1, 80, &[]);
+        let (old, new) = text.split_once(" → ").unwrap();
+        assert!(old.contains("x1x") && new.contains("x2x"), "{text}");
     }
 
     #[test]

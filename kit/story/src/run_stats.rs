@@ -4,6 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Index;
 
+use record::description::Change;
+
 use crate::collections;
 use crate::payload;
 use crate::steps::{Kind, Party, Step, Steps};
@@ -66,6 +68,14 @@ impl Step {
     pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
         let changes = self.changes.iter().flat_map(|(_, it, _)| [&it.path, &it.new, &it.old]);
         [&self.text].into_iter().chain(&self.reply).chain(changes).map(String::as_str)
+    }
+
+    pub(crate) fn changes_of(&self, server: u64) -> impl Iterator<Item = &Change> {
+        self.changes.iter().filter(move |it| it.0 == server).map(|it| &it.1)
+    }
+
+    pub(crate) fn is_panic(&self) -> bool {
+        self.has_panicked || self.kind == Kind::Local && self.label == "panic"
     }
 
     pub(crate) fn is_client_call(&self) -> bool {

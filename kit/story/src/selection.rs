@@ -28,8 +28,7 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
         new.extend(run.distinct_steps.iter().map(|&index| (index, UNRELATED_SCORE)));
     }
     while chosen.len() < MAX_STEPS {
-        // Only a leaked thread can make an earlier service matter.
-        new.retain(|&(index, _)| index >= run.service_start || evidence.skips_causes);
+        new.retain(|&(index, _)| index >= run.service_start);
         for (index, likelihood) in new {
             let known: &mut f64 = scores.entry(index).or_default();
             *known = known.max(likelihood);
@@ -79,4 +78,15 @@ fn score(run: &Run, index: usize, likelihood: f64, chosen: &[usize]) -> f64 {
         _ => 1.0,
     });
     likelihood * interest * (0.7 + 0.3 * run.rarity(index)) * sameness.product::<f64>()
+}
+
+/// Returns the first `limit` different steps.
+pub(crate) fn distinct(steps: Vec<usize>, limit: usize) -> Vec<usize> {
+    let mut distinct = Vec::new();
+    for step in steps {
+        if distinct.len() < limit && !distinct.contains(&step) {
+            distinct.push(step);
+        }
+    }
+    distinct
 }

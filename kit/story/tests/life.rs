@@ -54,9 +54,16 @@ impl TraceBuilder {
         );
     }
 
+    fn state(&mut self, server: u64, thread: u64, text: &str) {
+        self.add(
+            Some(server),
+            json!({"kind": "state", "of": thread, "peer": server, "text": text}),
+        );
+    }
+
     fn assert_shows(self, finding: &Finding, texts: &[&str]) {
         let lines = story::lines(&Told::new(self.steps, finding).story, Length::Core);
-        let all = Vec::from_iter(lines.iter().map(|line| line.trim())).join(" ");
+        let all = Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace())).join(" ");
         for text in texts {
             assert!(all.contains(text), "{text} is missing in {lines:#?}");
         }
@@ -87,13 +94,14 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
     let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let lines = story::lines(&summary.story, Length::Core);
     let expected = [
-        r#"the history of "k" in shard 7 ("#,
-        "S0 is a-0, S2 is b-0",
-        r#"test → S0 Ask name="k", data="precious" ⇒ status="Fine""#,
-        r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"} (data with key "k")"#,
+        r#"the history of "k" in shard 7, 5 of 12 steps (S0 is a-0, S2 is b-0):"#,
+        "step  time call           data",
+        r#"test → S0 Ask  "precious" ⇒ status="Fine""#,
+        r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"}"#,
+        r#"(data with key "k")"#,
         "S2 → S0 Tell(Drop) part=7 ⇒ true",
         r#"S0 → S2 Pull part=7, epoch=3 ⇒ rows={} (data without key "k")"#,
-        r#"test → S0 Ask name="k", data="" ⇒ status="Fine""#,
+        r#"test → S0 Ask  ""         ⇒ status="Fine""#,
     ];
     assert_eq!(lines.len(), expected.len(), "{lines:#?}");
     assert_eq!(summary.story.life.as_ref().map(|life| life.refused), Some(3));
@@ -127,10 +135,7 @@ fn the_first_differing_write_is_found_in_a_truncated_reply() {
         }
         run.operation(0, "", &format!("<0>{}<28><29>", printing::GAP));
         let finding = Finding::new(FailureKind::WrongResult).key("k");
-        run.assert_shows(
-            &finding.expected("<2><3><4>").found(found),
-            &[r#"S2 Ask name="k", data="<3>""#],
-        );
+        run.assert_shows(&finding.expected("<2><3><4>").found(found), &[r#"S2 Ask "<3>""#]);
     }
 }
 
@@ -265,7 +270,7 @@ fn a_lost_append_is_shown_although_another_one_has_its_value() {
         run.operation(if n == 3 { 2 } else { 0 }, &value.to_string(), "");
     }
     run.operation(0, "", "axbcdefgh");
-    let lost = r#"S2 Ask name="k", data="x""#;
+    let lost = r#"S2 Ask "x""#;
     run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &[lost]);
 }
 
@@ -440,4 +445,45 @@ fn the_last_change_of_the_compared_field_is_shown_in_any_style() {
         assert!(first.text.contains(&format!("{name} {old} → {new}")), "{first:?}");
         assert_eq!(first.number, 19);
     }
+}
+
+#[test]
+fn a_broken_rule_shows_its_step_and_what_it_undoes_without_filler() {
+    let mut run = TraceBuilder::new();
+    for (n, choice) in (0..).zip(["None", "None", "Some(2)", "Some(2)", "Some(2)"]) {
+        run.state(0, 100 + n, &format!("ticks={n} choice={choice}"));
+    }
+    run.state(0, 7, "ticks=4 choice=None");
+    let mut finding = Finding::new(FailureKind::BrokenRule);
+    let breach = finding.breach.insert(record::Breach::default());
+    (breach.nanos, breach.thread, breach.place) = (run.t, Some(7), Some("a.rs:3".to_owned()));
+    let blocks = story::blocks(&Told::new(run.steps, &finding).story, &str::to_owned);
+    assert_eq!(blocks[0].rows, ["3 of 5 steps (S0 is a-0):"]);
+    assert!(blocks[1].rows[0].contains("choice None → Some(2)") && !blocks[1].is_marked);
+    let wrong = ["5 0.009 S0: choice Some(2) → None", "        under the lock at a.rs:3"];
+    assert!(blocks[3].rows == wrong && blocks[3].is_marked, "{blocks:#?}");
+}
+
+#[test]
+fn a_history_has_the_change_that_lost_a_write_however_many_follow() {
+    let mut run = TraceBuilder::new();
+    run.operation(0, "precious", "");
+    for (n, value) in (100..).zip(["", "precious", "old", "a", "b", "c", "d"]) {
+        run.state(0, n, &format!(r#"rows={{"k": "{value}", "other": "{}"}}"#, "-".repeat(30)));
+    }
+    run.operation(0, "", "d");
+    let texts = [r#""precious" → "old""#, r#""b" → "c""#];
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &texts);
+}
+
+#[test]
+fn a_panic_after_a_refused_write_shows_the_other_writer() {
+    let mut run = TraceBuilder::new();
+    for (thread, key, reply) in [(1, "k", "Ok"), (2, "j", "Ok"), (3, "k", "Err"), (4, "k", "Err")] {
+        run.thread = thread;
+        run.call(None, 0, &format!(r#"Db.Set ["{key}",{thread}]"#), &json!({reply: 0}).to_string());
+    }
+    run.add(None, json!({"kind": "panic"}));
+    let texts = ["3 of 5 steps", r#"["k", 1]"#, r#"["k", 4]"#];
+    run.assert_shows(&Finding::new(FailureKind::Panic), &texts);
 }

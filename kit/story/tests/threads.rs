@@ -95,7 +95,7 @@ fn a_restart_has_the_time_of_the_last_save_before_its_crash() {
     let crash = (0, r#""kind":"crash","peer":0"#);
     let events = [SPAWN, save, crash, save, (0, r#""kind":"boot","peer":0"#)];
     let steps = report(&events, &Finding::new(FailureKind::Violation));
-    assert_eq!(steps[1], "S0 restarts after its crash at 3.000; its last save was at 2.000");
+    assert_eq!(steps[1], "S0 restarts after its crash at 3.000; last save at 2.000");
 }
 
 #[test]

@@ -134,15 +134,9 @@ fn begins_step(text: &str) -> bool {
 fn evidence(all: &[String]) -> Vec<String> {
     let is_start = |it: &String| it.starts_with("--- FAIL") || it.starts_with("TODO ");
     let report = &all[all.iter().rposition(is_start).unwrap_or(0)..];
-    let headline = report.get(1).filter(|_| report[0].starts_with("--- FAIL"));
-    let mut kept = Vec::new();
-    for (at, text) in report.iter().take_while(|it| !it.starts_with("seed 0x")).enumerate() {
-        let is_repeated = at > 1 && headline.is_some_and(|it| text.contains(it));
-        if !is_repeated && !text.starts_with("fields not shown") {
-            kept.push(text.clone());
-        }
-    }
-    kept
+    let is_footer = |it: &String| it.starts_with("failed: ") || it.starts_with("seed 0x");
+    let body = report.iter().take_while(|it| !is_footer(it));
+    body.filter(|it| !it.starts_with("fields not shown")).cloned().collect()
 }
 
 fn has_pattern(line: &str, pattern: &Pattern, functions: &FunctionIndex) -> bool {
@@ -187,7 +181,7 @@ mod tests {
             ("log + 3", " at 1 s:\n  log  2\n    3", " at 1 s:\n  log  2\n  term  3"),
             ("log", " log  2", " fields not shown: a,\n   log"),
             ("S2", "--- FAIL\n S2", "S2\n--- FAIL\n a\nseed 0x1\nLAB_GREP=S2"),
-            ("twice S2", "--- FAIL\n S2 a\n S2 b", "--- FAIL\n S2 a\n b\n S2 a"),
+            ("twice S2", "--- FAIL\n S2 a\n S2 b", "--- FAIL\n S2 a\n b\nfailed: S2 a"),
             ("a + b | c", "c", "a"),
             ("twice vote", "vote\nvote", "vote vote"),
             ("never saved", "unsaved", "not saved"),

@@ -103,7 +103,7 @@ impl<'a> Operations<'a> {
         let all = Vec::from_iter(self.for_key(key));
         let rejected = all.iter().rev().filter(|it| self.run[it.start].is_rejected);
         let mut shown = Vec::from_iter(rejected.take(super::PRIORITY_WRITES));
-        if all.len() <= crate::render::KEY_HISTORY_LINES {
+        if all.len() <= crate::brief::KEY_HISTORY_LINES {
             shown.extend(all.iter().rev());
         }
         shown

@@ -95,8 +95,7 @@ impl Steps {
         let party = Party::Server(peer);
         if is_mixed {
             let step = self.all.len();
-            let text =
-                format!("{party} has changed by this time (the test did not see in which steps)");
+            let text = format!("{party} has changed by this time (in unobserved steps)");
             self.all.push(super::Step {
                 t: event.t,
                 kind: Kind::Summary,
@@ -147,6 +146,7 @@ impl Steps {
             continuation = Some((head, index, reply.is_some()));
         }
         let step = self.push(event, Kind::Local, &site, text);
+        self.all[step].is_only_change = continuation.is_none() && event.server.is_some();
         self.all[step].continuation = continuation;
         self.all[step].party = party;
         step

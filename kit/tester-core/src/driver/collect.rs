@@ -8,6 +8,7 @@ use crate::driver::{programs, trace_summary};
 use crate::faults::fault_log;
 use crate::report::outcome::Outcome;
 use crate::report::{logging, warnings};
+use crate::rules::wording::StepDetails;
 use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::overrides::EarlyEnd;
@@ -39,7 +40,7 @@ pub(super) fn collect_outcome(
         finding = check_finding.or(finding);
     }
     let mut finding = finding.unwrap_or_default();
-    let violation_lines = cite_rules(context, &mut finding);
+    let (violation_lines, violation_details) = cite_rules(context, &mut finding);
     locate_failure(context, &mut run, &finding);
     let failed = run.result.is_err();
     let waits = sort_notes(context, &mut run, &finding, is_replay);
@@ -59,6 +60,7 @@ pub(super) fn collect_outcome(
         options,
         finding,
         violation_lines,
+        violation_details,
         view_hint,
         supports_lab_search: context.suggests_search(),
         is_outside_course: context.is_outside_course(),
@@ -113,7 +115,7 @@ fn settle_result(context: &Context, run: &mut Run<()>, cause: &Cause) -> Option<
 }
 
 /// Adds the causes and the rules to a finding. Returns the report's lines about a broken rule.
-fn cite_rules(context: &Context, finding: &mut Finding) -> Vec<String> {
+fn cite_rules(context: &Context, finding: &mut Finding) -> (Vec<String>, StepDetails) {
     finding.causes = context.causes();
     // A leak report already cites its own rule.
     if finding.kind != FailureKind::OutlivesKill {

@@ -132,6 +132,7 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             failed.finding.breach = again.finding.breach;
             failed.finding.hints = again.finding.hints;
             failed.violation_lines = again.violation_lines;
+            failed.violation_details = again.violation_details;
             return replay(test, failed, summarize);
         }
         if again.failure() == failed.failure() && failed.wants_replay {
@@ -144,6 +145,7 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
             failed.run.notes = again.run.notes;
             failed.finding = again.finding;
             failed.violation_lines = again.violation_lines;
+            failed.violation_details = again.violation_details;
         }
         if let Some(search) = consumers.search.take() {
             failed.grep_matches =

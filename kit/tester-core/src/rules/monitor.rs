@@ -152,6 +152,8 @@ pub(crate) struct ClusterMonitor<V, M> {
     servers: Vec<Server<V>>,
     /// The number of attempts to read a view, until the first success.
     failed_reads: Option<u32>,
+    /// The thread that has released a lock last.
+    thread: u32,
 }
 
 impl<V: PartialEq, M> ClusterMonitor<V, M> {
@@ -173,7 +175,15 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
             last_replied_step: None,
         };
         let servers = (0..count).map(server).collect();
-        ClusterMonitor { rules, read_view, has_failed, first_id, servers, failed_reads: Some(0) }
+        ClusterMonitor {
+            rules,
+            read_view,
+            has_failed,
+            first_id,
+            servers,
+            failed_reads: Some(0),
+            thread: 0,
+        }
     }
 
     /// Reads a server's view. Returns its step, if it has made one.
@@ -218,14 +228,14 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
             follows_gap,
             before,
             after,
-            origin: Origin::capture(id, lock, saved),
+            origin: Origin::capture(id, lock.and(Some(self.thread)), lock, saved),
         }))
     }
 
     /// Returns a step of the calling thread from a server's latest view to this one.
     fn build_step(&self, i: usize, after: Arc<V>, lock: Site, saved: Option<Site>) -> Step<V> {
         let before = self.servers[i].view.clone();
-        let origin = Origin::capture(self.first_id + i, Some(lock), saved);
+        let origin = Origin::capture(self.first_id + i, Some(self.thread), Some(lock), saved);
         Step { server: i, kind: Kind::Change, follows_gap: false, before, after, origin }
     }
 
@@ -286,6 +296,7 @@ impl<V: PartialEq, M> ClusterMonitor<V, M> {
 
     /// Checks what a thread has done under a lock.
     fn on_unlock(&mut self, i: usize, thread: u32, lock: Site) -> Result<(), StopReason> {
+        self.thread = thread;
         let saved =
             self.servers[i].pending_save.filter(|&(its, _)| its == thread).map(|(_, site)| site);
         if let Some(saved) = saved

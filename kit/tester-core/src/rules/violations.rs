@@ -6,23 +6,20 @@ use std::sync::Arc;
 
 use labrt::Clock;
 use labrt::steps::What;
-use record::debug::without_middle;
 use record::{Breach, FailureKind, Finding, Rule};
 
 use super::handbook;
 use super::monitor::{ClusterMonitor, Event, Monitor, StopReason};
-use super::step::{Blame, Broken, Cause, OtherCause, Violation, location};
+use super::step::{Blame, Broken, Cause, Violation, location};
+use super::wording::{self, StepDetails, describe_alternative, verdict};
 use crate::run::context::Context;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::output::Warning;
 
-/// The number of characters that a report keeps at each end of a view or a message.
-const HEAD_TAIL_CHARS: usize = 150;
-
 /// Follows each verdict that rests on views, because the tester cannot check them.
 pub(crate) const VIEW_CAVEAT: &str =
-    "this verdict assumes that each state view is correct and up to date; LAB_VIEWS=0 ignores them";
+    "this verdict relies on your state view; LAB_VIEWS=0 ignores it";
 
 /// The checks of all clusters of a run.
 #[derive(Default)]
@@ -40,7 +37,7 @@ struct State {
     unchecked_rule: Option<&'static str>,
     has_view: bool,
     /// The violation and its report lines.
-    violation: Option<(Breach, Vec<String>)>,
+    violation: Option<(Breach, (Vec<String>, StepDetails))>,
 }
 
 impl Context {
@@ -83,7 +80,7 @@ impl Checks {
         self.0.with(|state| state.defers_replica_check)
     }
 
-    pub(crate) fn violation(&self) -> Option<(Breach, Vec<String>)> {
+    pub(crate) fn violation(&self) -> Option<(Breach, (Vec<String>, StepDetails))> {
         self.0.with(|state| state.violation.clone())
     }
 
@@ -183,11 +180,9 @@ fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
     let (rule, Broken(broken)) = root_cause(rule, symptom);
     let origin = &broken.origin;
     let breach = to_breach(rule, &broken);
-    let mut lines = violation_lines(rule, &broken);
-    if !labrt::trace::is_recorded() {
-        lines[0].clone_from(&message);
-    }
-    lines.push(VIEW_CAVEAT.to_owned());
+    let is_recorded = labrt::trace::is_recorded();
+    let verdict = if is_recorded { verdict(rule, &broken, false) } else { message.clone() };
+    let lines = wording::lines(rule, &broken, broken.obeys_request && !is_recorded);
     if let Some(alternative) = &broken.alternative {
         context.hint(describe_alternative(alternative));
     }
@@ -195,13 +190,13 @@ fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
     context.explain_in_replay();
     let subject = Warning::subject_of(&breach);
     let is_lenient = context.checks().0.with(|state| {
-        state.violation = Some((breach, lines.clone()));
+        state.violation = Some((breach, (lines, StepDetails::new(&broken))));
         state.warns_only
     });
     if is_lenient {
         let location =
             origin.lock_site.map(|lock| format!(" (at {})", location(lock))).unwrap_or_default();
-        return context.warn_about(subject, &format!("{}{location}\n{VIEW_CAVEAT}", lines[0]));
+        return context.warn_about(subject, &format!("{verdict}{location}\n{VIEW_CAVEAT}"));
     }
     let mut finding = Finding::new(FailureKind::BrokenRule).servers([origin.server_id]);
     finding.check = check;
@@ -211,17 +206,11 @@ fn report_violation(context: &Context, rule: &'static str, symptom: Broken) {
 /// Returns what a run knows without the contents of its requests. A replay knows more, but it must
 /// fail with the same message and location.
 fn message_and_location(rule: &str, symptom: &Violation) -> (String, Option<String>) {
-    let Violation { text, blame, origin, obeys_request, .. } = symptom;
+    let Violation { origin, obeys_request, .. } = symptom;
     if !obeys_request && let Some((rule, Broken(cause))) = &symptom.cause {
         return message_and_location(rule, cause);
     }
-    let message = if *obeys_request && *blame == Blame::Step {
-        let name = rule_name(rule);
-        format!("S{} either obeys a wrong request, or breaks {name}: {text}", origin.server_id)
-    } else {
-        headline(rule, symptom)
-    };
-    (message, origin.lock_site.map(location))
+    (verdict(rule, symptom, *obeys_request), origin.lock_site.map(location))
 }
 
 /// Returns the cause of a violation with a line about its consequence, or else the violation itself.
@@ -249,6 +238,8 @@ fn to_breach(rule: &str, broken: &Violation) -> Breach {
     breach.nanos = broken.origin.time.as_nanos() as u64;
     breach.noticed = labrt::time::peek().as_nanos() as u64;
     breach.place = broken.origin.lock_site.map(location);
+    breach.thread = broken.origin.thread.map(u64::from);
+    breach.index = broken.instance;
     breach.diverged = broken.is_divergence;
     breach.from_view = true;
     breach.is_symptom = matches!(broken.blame, Blame::RuleOnly | Blame::Unknown);
@@ -256,88 +247,4 @@ fn to_breach(rule: &str, broken: &Violation) -> Breach {
         breach.related.push((step.server_id as u64, step.time.as_nanos() as u64));
     }
     breach
-}
-
-fn rule_name(rule: &str) -> String {
-    match handbook::parse_rule(rule) {
-        Some(rule) => format!("rule {} of {}", rule.number, handbook::chapter_path(&rule)),
-        None => format!("the rule that {rule}"),
-    }
-}
-
-fn headline(rule: &str, Violation { text, blame, origin, .. }: &Violation) -> String {
-    let name = rule_name(rule);
-    match blame {
-        Blame::Step | Blame::Request => format!("S{} breaks {name}: {text}", origin.server_id),
-        Blame::RuleOnly => format!("{name} is broken: {text}"),
-        Blame::Unknown => text.clone(),
-    }
-}
-
-/// Describes a violation, beginning with its headline.
-fn violation_lines(rule: &str, broken: &Violation) -> Vec<String> {
-    let Violation { blame, origin, before, after, load_site, .. } = broken;
-    let numbered = handbook::parse_rule(rule).filter(|_| *blame != Blame::Unknown);
-    let thread = origin.thread.as_ref().map(|name| format!("thread {name}, ")).unwrap_or_default();
-    let step = match origin.lock_site {
-        Some(call) if *blame == Blame::Request => format!("the call at {}", location(call)),
-        Some(lock) => format!("{thread}under the lock at {}", location(lock)),
-        None => "its start".to_owned(),
-    };
-    let step = format!("at {:.3} s, {step}", origin.time.as_secs_f64());
-    let short = |text: &String| without_middle(text, HEAD_TAIL_CHARS);
-    let saved =
-        origin.save_site.map_or("nothing in this step".into(), |at| format!("at {}", location(at)));
-    let details = [
-        ("rule", numbered.and_then(|rule| handbook::rule_text(&rule))),
-        ("step", Some(step)),
-        (
-            "message",
-            origin.lock_site.and(origin.message.as_ref()).map(|it| short(&reformat_json(it))),
-        ),
-        ("before", before.as_ref().filter(|view| !view.is_empty()).map(short)),
-        ("after", Some(after).filter(|view| !view.is_empty()).map(short)),
-        ("saved", load_site.and(origin.lock_site).map(|_| saved)),
-        (
-            "loaded",
-            load_site.map(|site| format!("its state when it started, at {}", location(site))),
-        ),
-    ];
-    let line = |(label, text): (&str, Option<String>)| Some(format!("  {label:7} {}", text?));
-    let facts = broken.facts.iter().map(|(label, text)| (*label, Some(short(text))));
-    let mut all = vec![headline(rule, broken)];
-    all.extend(details.into_iter().chain(facts).filter_map(line));
-    all
-}
-
-fn describe_alternative(alternative: &OtherCause) -> String {
-    match alternative {
-        OtherCause::View(advice) => format!("the view itself may be wrong: {advice}"),
-        OtherCause::Code(hint) => (*hint).to_owned(),
-        OtherCause::Step(rule, other) => {
-            format!("perhaps {}", violation_lines(rule, &other.0).join("\n"))
-        }
-    }
-}
-
-/// Reformats the JSON in a message's description in the style of a trace summary.
-fn reformat_json(text: &str) -> String {
-    match (text.find('{'), text.rfind('}')) {
-        (Some(from), Some(to)) if from < to => {
-            format!("{}{}{}", &text[..=from], story::message(&text[from..=to]), &text[to..])
-        }
-        _ => text.to_owned(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn reformat_json_keeps_the_surrounding_text() {
-        let json = r#"the reply {"ok":true} of S0 to A.B {"key":"a:b","nr":[1,2]}, sent at a.rs:3"#;
-        let plain = r#"the reply {ok=true} of S0 to A.B {key="a:b", nr=[1, 2]}, sent at a.rs:3"#;
-        assert_eq!(reformat_json(json), plain);
-    }
 }

@@ -115,7 +115,11 @@ fn send_result(observer: &Observer, outcome: &Outcome) -> String {
         report.extend(observer.transcript.with(|transcript| transcript.location.take()));
         observer.flush();
         match outcome.finding.kind {
-            FailureKind::BrokenRule => report.extend_from_slice(&outcome.violation_lines),
+            FailureKind::BrokenRule => {
+                report.extend_from_slice(&outcome.violation_lines);
+                report.extend(outcome.violation_details.lines(None));
+                report.push(crate::rules::VIEW_CAVEAT.to_owned());
+            }
             _ => report.push(failure.message.clone()),
         }
         report.extend_from_slice(&outcome.run.notes);

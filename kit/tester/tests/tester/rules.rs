@@ -75,21 +75,28 @@ fn run_writes(
 
 const READ_VIEW: fn(&PlainNode) -> Option<i64> = |node| node.0.view();
 
+const OBSERVATION: &str = "on S1, the number falls (rule 1)";
 const VIOLATION: &str = "S1 breaks rule 1 of book/src/labs/raft-2a.md: the number falls";
 
 #[test]
 fn a_broken_rule_fails_at_its_step_X() {
     let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3], true) else { return };
     output.assert_contains(&[
-        VIOLATION,
-        "rule    The term of a server never decreases.\n",
+        OBSERVATION,
+        "S1 breaks rule 1 of book/src/labs/raft-2a.md: The term of a server never decreases.\n",
         "under the lock at kit/tester/tests/tester/rules.rs:20\n",
-        "message Register.Set 3 from ",
-        ", sent at kit/tester/tests/tester/rules.rs:48\n",
-        "before  5\n",
-        "after   3\n",
+        "  > 2 0.0",
+        "test → S1 Set 3\n",
+        "its view in that step: state 5 → 3\n",
     ]);
     assert!(!output.passed() && !output.stderr.contains("the symptom"), "{}", output.stderr);
+}
+
+#[test]
+fn without_a_summary_the_check_describes_the_step_X() {
+    let child = ChildTest::new().env("LAB_STORY", "0");
+    let Some(output) = run_writes(child, READ_VIEW, &[5, 3], true) else { return };
+    output.assert_contains(&["rules.rs:20; the message is Register.Set 3", "rules.rs:48", "5 → 3"]);
 }
 
 #[test]
@@ -103,8 +110,7 @@ fn a_test_of_the_course_only_warns_2A() {
 fn violation_precedes_a_later_failure_2A() {
     let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3], true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");
-    let offsets =
-        [VIOLATION, "message Register.Set 3", "the symptom"].map(|text| report.find(text));
+    let offsets = [OBSERVATION, "the symptom", "S1 Set 3"].map(|text| report.find(text));
     assert!(offsets.is_sorted() && offsets[0].is_some(), "{report}");
 }
 
@@ -133,7 +139,7 @@ fn a_view_that_becomes_impossible_breaks_a_rule_X() {
     output.assert_contains(&[
         "state stays possible: negative",
         "rules.rs:20\n",
-        "up to date; LAB_VIEWS=0",
+        "state view; LAB_VIEWS=0",
         "hint: the view itself",
     ]);
 }
@@ -211,7 +217,7 @@ fn a_rule_can_blame_the_step_whose_reply_a_restart_has_undone_X() {
         cluster.restart(0);
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
-    output.assert_contains(&["S0 breaks the rule that a reply holds: it is lost", "after   7\n"]);
+    output.assert_contains(&["S0 breaks the rule that a reply holds: it is lost", "state 0 → 7\n"]);
 }
 
 #[test]
@@ -224,7 +230,7 @@ fn late_observed_startup_is_not_blamed_on_a_lock_X() {
         set_value(&cluster, 0, 7);
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
-    output.assert_contains(&["S0 breaks the rule that none starts: it does", " s, its start\n"]);
+    output.assert_contains(&["S0 breaks the rule that none starts: it does", " s, S0 starts\n"]);
 }
 
 #[test]

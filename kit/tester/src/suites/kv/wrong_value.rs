@@ -108,8 +108,7 @@ impl<'a> WrongRead<'a> {
             let mut line = String::new();
             if suspects[0].1 == WriteRole::Missing {
                 line = format!(
-                    "the value begins with {}, which is older than the missing data and must not \
-                     overwrite it",
+                    "the value begins with {}, which is older than the missing data",
                     put.name()
                 );
             }

@@ -3,7 +3,7 @@
 use tester::rules::{Broken, Kind};
 
 use super::memory::Memory;
-use super::{Servers, Step, Verdict, lacks_entries, names};
+use super::{Servers, Step, Verdict, lacks_entries, names, with_log};
 use crate::harness::view::{Entry, View};
 
 pub(super) fn a_restart_commits_within_the_log(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -26,7 +26,7 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
          this index",
         step.server
     );
-    let broken = step.broke(text).without_rule();
+    let broken = with_log(step, text).without_rule();
     let leader = memory.leaders.get(&after.term).filter(|_| !after.is_leader);
     if leader.is_some_and(|leader| !memory.has(leader, entry)) {
         // The views do not show up to which index a follower has compared the logs.
@@ -55,16 +55,19 @@ pub(super) fn a_leader_commits_with_a_majority(
     let Some(entry @ (index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let holders = holders(servers, entry, servers.majority());
     if holders.len() >= servers.majority() {
-        return Err(step.broke(format!(
-            "it commits entry {index} of the earlier term {term}, although no entry of the \
+        return Err(with_log(
+            step,
+            format!(
+                "it commits entry {index} of the earlier term {term}, although no entry of the \
              leader's current term is on a majority (Figure 8)"
-        )));
+            ),
+        ));
     }
     let since = memory.leaders.get(&step.after().term).and_then(|leader| leader.has_since(index));
     let reply = since.and_then(|since| servers.latest_reply(since, &holders));
     let false_success = reply.and_then(|reply| unstored_entry(memory, step.after(), reply));
     let text = format!("it commits entry {index}, which is only in the log of {}", names(&holders));
-    Err(step.broke(text).or("raft-2b:14", false_success))
+    Err(with_log(step, text).or("raft-2b:14", false_success))
 }
 
 /// Blames a follower's handler if its request has the first entry that the follower lacks.
@@ -92,8 +95,10 @@ pub(super) fn a_follower_commits_what_is_committed(
     if !leader.is_some_and(|leader| leader.end.is_some() && servers.is_known(leader.server)) {
         return Ok(());
     }
-    Err(step
-        .broke(format!("it commits entry {index} of term {term}, which no leader has committed")))
+    Err(with_log(
+        step,
+        format!("it commits entry {index} of term {term}, which no leader has committed"),
+    ))
 }
 
 fn is_within_the_log(step: &Step) -> Verdict {

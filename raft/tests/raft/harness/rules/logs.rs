@@ -4,7 +4,7 @@ use tester::rules::Kind;
 
 use super::commits::with_first_commit;
 use super::memory::{Memory, leads};
-use super::{Servers, Step, Verdict, lacks_entries};
+use super::{Servers, Step, Verdict, lacks_entries, with_log};
 use crate::harness::view::{Entry, View};
 
 pub(super) fn a_follower_enters_the_term(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -13,16 +13,16 @@ pub(super) fn a_follower_enters_the_term(_: &Memory, step: &Step, _: &Servers) -
     if term <= after.term || before.last().1 == term {
         return Ok(());
     }
-    Err(step.broke(format!(
-        "it accepts entry {index} of term {term}, but stays in term {}",
-        after.term
-    )))
+    Err(with_log(
+        step,
+        format!("it accepts entry {index} of term {term}, but stays in term {}", after.term),
+    ))
 }
 
 pub(super) fn a_snapshot_never_goes_back(_: &Memory, step: &Step, _: &Servers) -> Verdict {
     match step.change().map(|(before, after)| (before.snapshot_index, after.snapshot_index)) {
         Some((before, after)) if after < before => {
-            Err(step.broke(format!("its snapshot goes back from index {before} to {after}")))
+            Err(with_log(step, format!("its snapshot goes back from index {before} to {after}")))
         }
         _ => Ok(()),
     }
@@ -35,9 +35,12 @@ pub(super) fn a_snapshot_has_the_term_of_its_entry(
 ) -> Verdict {
     let View { snapshot_index: index, snapshot_term: shown, .. } = *step.after();
     match memory.committed_at(index) {
-        Some(term) if term != shown => Err(step.broke(format!(
-            "its snapshot ends with entry {index} of term {shown}, but this entry is of term {term}"
-        ))),
+        Some(term) if term != shown => Err(with_log(
+            step,
+            format!(
+                "its snapshot ends with entry {index} of term {shown}, but this entry is of term {term}"
+            ),
+        )),
         _ => Ok(()),
     }
 }
@@ -52,10 +55,13 @@ pub(super) fn a_snapshot_removes_a_log_that_contradicts_it(
     let View { snapshot_index: index, snapshot_term: term, .. } = *after;
     let Some(own) = before.term_at(index).filter(|&own| own != term) else { return Ok(()) };
     match after.entries_from(0).next() {
-        Some(kept) if before.has(kept) => Err(step.broke(format!(
-            "it keeps the entries after its entry {index} of term {own}, but the snapshot has term \
+        Some(kept) if before.has(kept) => Err(with_log(
+            step,
+            format!(
+                "it keeps the entries after its entry {index} of term {own}, but the snapshot has term \
              {term} there"
-        ))),
+            ),
+        )),
         _ => Ok(()),
     }
 }
@@ -73,10 +79,9 @@ pub(super) fn entries_survive_a_restart(memory: &Memory, step: &Step, _: &Server
     if after.has(entry) || !all_leaders_have(memory, terms, entry) {
         return Ok(());
     }
-    Err(confirmed.broke(format!(
-        "it has confirmed entry {index} of term {term}, but has not saved or not restored it: it \
-         restarts with {after:?}"
-    )))
+    Err(confirmed
+        .broke(format!("it restarts without entry {index} of term {term}, which it has confirmed"))
+        .with_fact("after the restart", format!("{after:?}")))
 }
 
 pub(super) fn a_restored_log_matches(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -111,10 +116,13 @@ pub(super) fn only_the_leader_adds_entries(
     {
         return Ok(());
     }
-    Err(step.broke(format!(
-        "it adds entry {index} of term {term}, which S{} has not made while it led this term",
-        leader.server
-    )))
+    Err(with_log(
+        step,
+        format!(
+            "it adds entry {index} of term {term}, which S{} has not made while it led this term",
+            leader.server
+        ),
+    ))
 }
 
 pub(super) fn logs_match(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -143,7 +151,7 @@ pub(super) fn an_earlier_leader_replaces_no_entry(
     );
     let hint = "the server may accept a request of an earlier term (rule 5 of raft-2a.md), or a \
                 deposed leader may send its entries with the new term (rule 19)";
-    Err(step.broke(text).without_rule().or_hint(hint))
+    Err(with_log(step, text).without_rule().or_hint(hint))
 }
 
 pub(super) fn a_snapshot_keeps_later_entries(
@@ -185,10 +193,13 @@ pub(super) fn a_follower_removes_only_at_a_conflict(
         Some(entry @ (index, term))
             if all_leaders_have(memory, before.term..=after.term, entry) =>
         {
-            Err(step.broke(format!(
-                "it removes entry {index} of term {term}, although the leader of term {} has it",
-                after.term
-            )))
+            Err(with_log(
+                step,
+                format!(
+                    "it removes entry {index} of term {term}, although the leader of term {} has it",
+                    after.term
+                ),
+            ))
         }
         _ => Ok(()),
     }
@@ -215,16 +226,22 @@ fn matches_from(memory: &Memory, step: &Step, first: u64) -> Verdict {
         let previous = view.term_at(index - 1).expect("the snapshot or the log has it");
         let expected = if index - 1 == inherited_index { inherited_term } else { term };
         if index <= inherited_index {
-            return Err(step.broke(format!(
-                "it has entry {index} of term {term}, but the leader of this term has begun with \
+            return Err(with_log(
+                step,
+                format!(
+                    "it has entry {index} of term {term}, but the leader of this term has begun with \
                  entry {}",
-                inherited_index + 1
-            )));
+                    inherited_index + 1
+                ),
+            ));
         } else if previous != expected {
-            return Err(step.broke(format!(
-                "it has entry {index} of term {term} after one of term {previous}, but the leader \
+            return Err(with_log(
+                step,
+                format!(
+                    "it has entry {index} of term {term} after one of term {previous}, but the leader \
                  of term {term} had it after one of term {expected}"
-            )));
+                ),
+            ));
         }
     }
     Ok(())

@@ -3,7 +3,7 @@
 use tester::rules::Kind;
 
 use super::memory::{Memory, Vote, is_election, new_vote};
-use super::{Servers, Step, Verdict, names};
+use super::{Servers, Step, Verdict, names, with_log};
 use crate::harness::view::View;
 
 pub(super) fn a_term_never_falls(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -30,9 +30,8 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
         return Ok(());
     }
     Err(given.broke(format!(
-        "it has told others of its vote for S{candidate} in term {term}, but has not saved or not \
-         restored it: it restarts with {after:?}"
-    )))
+        "it restarts without its vote for S{candidate} in term {term}, of which it has told others"
+    )).with_fact("after the restart", format!("{after:?}")))
 }
 
 /// A step may hide a candidacy, so an early vote counts only if it breaks another rule.
@@ -126,10 +125,13 @@ pub(super) fn a_vote_is_for_a_log_as_new(memory: &Memory, step: &Step, _: &Serve
         return Ok(());
     }
     let (index, term) = theirs.last();
-    Err(step.broke(format!(
-        "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} ends \
+    Err(with_log(
+        step,
+        format!(
+            "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} ends \
          with entry {index} of term {term}"
-    )))
+        ),
+    ))
 }
 
 pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {

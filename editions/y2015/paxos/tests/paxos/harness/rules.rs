@@ -238,7 +238,7 @@ fn new_decisions(step: &Step) -> impl Iterator<Item = (u64, &Bytes)> {
 /// Reports a violation at this step, and shows only this instance.
 fn broke(step: &Step, seq: u64, text: &str) -> Broken {
     let show = |views: &Views| find(views, seq).map_or("no votes".to_owned(), View::to_string);
-    step.broke_in(format!("in instance {seq}, {text}"), show)
+    step.broke_in(format!("in instance {seq}, {text}"), show).in_instance(seq)
 }
 
 impl Vote {

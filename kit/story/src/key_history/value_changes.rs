@@ -1,0 +1,66 @@
+//! Finds the steps that a key's history must have: its named writes, and the changes of its value.
+
+use record::description::Change;
+
+use super::KeyHistory;
+use crate::named::Named;
+use crate::steps::Kind;
+use crate::{heuristics, payload};
+
+/// How many of the last changes on the server that has answered count as recent.
+const RECENT_CHANGES: usize = 3;
+
+impl KeyHistory<'_> {
+    /// `ranked` has the other steps that the report may show.
+    pub(super) fn named_steps(&self, ranked: &[usize]) -> Named {
+        let KeyHistory { run, target, .. } = *self;
+        let marked = Some(target.read).filter(|&it| run[it].is_panic());
+        let mut named = Named { marked, ..Named::default() };
+        if !target.has_keys {
+            return named;
+        }
+        if self.are_certain {
+            named.steps.clone_from(&self.write_calls);
+        }
+        named.steps.extend(self.value_changes());
+        for &step in ranked.iter().chain(&named.steps) {
+            for (_, change, _) in &run[step].changes {
+                // `leaving[9]` concerns shard 9, but `shards[9].values["11"]` not the key "1".
+                let is_of_shard = target.shard.is_some_and(|shard| {
+                    heuristics::is_in_item(&change.path, shard)
+                        && change.path.matches('[').count() == 1
+                        || heuristics::is_config_number(&change.path) && !change.path.contains('[')
+                });
+                if is_of_shard || target.is_changed_by(change) {
+                    named.paths.push(change.path.clone());
+                }
+            }
+        }
+        named
+    }
+
+    /// Returns the recent changes of the key on the server that has answered, and the last one there
+    /// that has removed a suspect write. Adds the last change by another server's call, anywhere.
+    fn value_changes(&self) -> Vec<usize> {
+        let KeyHistory { run, target, .. } = *self;
+        let read = &run[target.read];
+        let lost = self.suspect_writes.first().and_then(|write| write.value).unwrap_or_default();
+        let loses = |it: &Change| payload::mentions(&it.old, lost) && !it.new.contains(lost);
+        let (mut recent, mut loss, mut transfer) = (Vec::new(), None, None);
+        for &index in run.distinct_steps.iter().rev().take_while(|&&it| it >= run.service_start) {
+            let step = &run[index];
+            let changes = step.changes.iter().filter(|_| step.t <= read.answered_at);
+            for (server, change, _) in changes.filter(|it| target.is_changed_by(&it.1)) {
+                if step.kind == Kind::Arrival && !step.is_client_call() {
+                    transfer.get_or_insert(index);
+                }
+                if read.party.server() == Some(*server) {
+                    recent.push(index);
+                    loss = loss.or(loses(change).then_some(index));
+                }
+            }
+        }
+        recent.dedup();
+        recent.into_iter().take(RECENT_CHANGES).chain(loss).chain(transfer).collect()
+    }
+}

@@ -1,0 +1,223 @@
+//! Finds the steps that a failed check names. A report shows all of them, whatever their length.
+
+use record::description::Change;
+use record::{Breach, FailureKind, Finding};
+
+use crate::evidence;
+use crate::heuristics::{self, Counter};
+use crate::run_stats::{LATE_NANOS, Run};
+use crate::selection::Candidate;
+use crate::steps::{Kind, MILLISECOND, Party};
+use crate::{key_history, payload};
+
+#[derive(Default)]
+pub(crate) struct Named {
+    pub(crate) steps: Vec<usize>,
+    /// Whether these steps are the whole report. Otherwise it has the highest-scoring ones too.
+    pub(crate) is_complete: bool,
+    /// Whether the final states would add nothing to these steps.
+    pub(crate) hides_states: bool,
+    /// The fields for whose changes the steps were chosen. `..` never hides such a change.
+    pub(crate) paths: Vec<String>,
+    /// The step in which a rule's check has failed, and a line with its source location.
+    pub(crate) breach: Option<(usize, String)>,
+    /// The step that breaks a rule or panics.
+    pub(crate) marked: Option<usize>,
+}
+
+pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
+    let mut named = Named::default();
+    if let Some(breach) = finding.breach.as_ref().filter(|it| it.noticed <= run.steps.end) {
+        named.add_breach(run, breach);
+    } else if finding.kind == FailureKind::OutlivesKill {
+        named.add_all(evidence::steps_around_kill(run, finding));
+        named.is_complete = true;
+    } else if finding.kind == FailureKind::Panic {
+        named.add_panic(run);
+    } else if let Some(field) = &finding.compared {
+        for &id in finding.servers.iter().take(evidence::MAX_COMPARED_SERVERS) {
+            named.add_last_change(run, id, usize::MAX, &|it| heuristics::is_change_of(field, it));
+        }
+    } else if let Some(index) = finding.index {
+        named.add_index(run, finding, index);
+    } else if let Some(term) = finding.term {
+        named.add_term(run, finding, term);
+    }
+    named.is_complete &= !named.steps.is_empty();
+    if named.is_complete {
+        named.steps.extend(evidence::last_stall(run));
+        for step in named.steps.clone() {
+            named.steps.extend(run[step].context_steps.iter().map(|&it| run.representative(it)));
+        }
+    }
+    named
+}
+
+impl Named {
+    fn add_all(&mut self, scored: Vec<Candidate>) {
+        self.steps.extend(scored.into_iter().map(|(step, _)| step));
+    }
+
+    /// Adds the last step before the step `end` that makes such a change on a server.
+    fn add_last_change(&mut self, run: &Run, id: u64, end: usize, is: &dyn Fn(&Change) -> bool) {
+        if let Some(step) = before(run, end).find(|&it| run[it].changes_of(id).any(is)) {
+            self.steps.push(step);
+            self.paths
+                .extend(run[step].changes_of(id).filter(|it| is(it)).map(|it| it.path.clone()));
+        }
+    }
+
+    /// Adds the wrong step and those that the check cites. If it cites none, adds the steps that
+    /// have written what the wrong one loses or acts on.
+    fn add_breach(&mut self, run: &Run, breach: &Breach) {
+        let id = breach.server;
+        self.breach = breach_step(run, breach);
+        let exact = self.breach.as_ref().map(|(step, _)| *step);
+        // Of two steps that contradict each other, the cited one may be the wrong one.
+        self.marked = exact.filter(|_| !breach.is_symptom || breach.related.is_empty());
+        self.is_complete = !breach.related.is_empty() || !breach.diverged && breach.index.is_none();
+        for &(server, time) in &breach.related {
+            self.steps.extend(evidence::step_at(run, server, time));
+        }
+        let Some(wrong) = exact.or(evidence::step_at(run, id, breach.nanos)) else { return };
+        self.steps.insert(0, wrong);
+        self.steps.extend(last_restart(run, id).filter(|&restart| restart > wrong));
+        if breach.diverged {
+            self.steps.extend(key_history::recovery_steps(run, wrong, 0));
+        } else if let Some(index) = breach.index {
+            self.add_last_change(run, id, wrong, &|it| heuristics::is_in_item(&it.path, index));
+        } else if breach.related.is_empty() && run[wrong].kind != Kind::Restart {
+            for (server, change, writer) in &run[wrong].changes {
+                if *server == id && change.is_loss() {
+                    self.steps.extend(writer);
+                    self.paths.push(change.path.clone());
+                }
+            }
+            self.add_all(evidence::prior_writes(run, wrong, id, breach.nanos));
+        }
+    }
+
+    /// Adds the step that panics, and the last change and restart of its server.
+    fn add_panic(&mut self, run: &Run) {
+        self.marked = before(run, usize::MAX).find(|&it| run[it].is_panic());
+        let Some(panic) = self.marked else { return };
+        let call = run[panic].context_steps.first().copied().unwrap_or(panic);
+        let writer = other_writer(run, call);
+        self.steps.push(panic);
+        self.steps.extend(writer);
+        if let Some(id) = run[panic].party.server() {
+            self.steps
+                .extend(before(run, usize::MAX).find(|&it| run[it].changes_of(id).count() > 0));
+            self.steps.extend(last_restart(run, id));
+            self.is_complete = true;
+        } else if writer.is_some() {
+            self.is_complete = true;
+            self.hides_states = true;
+        }
+    }
+
+    /// Adds the commit of a log index. For an instance of Paxos, adds what its acceptor did before
+    /// the first of two conflicting calls.
+    fn add_index(&mut self, run: &Run, finding: &Finding, index: u64) {
+        let commits = |it: &Change| {
+            let numbers = it.old.parse::<u64>().ok().zip(it.new.parse::<u64>().ok());
+            numbers.is_some_and(|(old, new)| old < index && index <= new)
+                && heuristics::counter_kind(&it.path) == Some(Counter::Commit)
+        };
+        if let Some(&id) = finding.servers.last() {
+            self.add_last_change(run, id, usize::MAX, &commits);
+        }
+        if self.steps.is_empty()
+            && finding.kind == FailureKind::Disagreement
+            && let Some(&[_, (first, _), ..]) = evidence::conflicting_calls(run, finding).as_deref()
+            && let Some(id) = run[first].party.server()
+        {
+            self.add_last_change(run, id, first, &|it| heuristics::is_in_item(&it.path, index));
+        }
+    }
+
+    /// Adds two votes of one server, or else how each server has entered the term and claimed it.
+    fn add_term(&mut self, run: &Run, finding: &Finding, term: u64) {
+        self.add_all(evidence::conflicting_calls(run, finding).unwrap_or_default());
+        if let [second, first, ..] = self.steps[..]
+            && let Some(voter) =
+                run[first].party.server().filter(|_| run[first].party == run[second].party)
+        {
+            self.paths.extend(run[second].changes_of(voter).map(|it| it.path.clone()));
+            self.hides_states = true;
+        }
+        let term = term.to_string();
+        let enters = |it: &Change| it.new == term && heuristics::is_change_of("term", it);
+        for &id in &finding.servers {
+            let claim = before(run, usize::MAX).find(|&it| {
+                let is_own = run[it].call.is_none() && run[it].party == Party::Server(id);
+                is_own && run[it].reply.as_ref().is_some_and(|it| heuristics::has_term(it, &term))
+            });
+            let end = claim.unwrap_or(usize::MAX);
+            self.add_last_change(run, id, end, &|it| heuristics::is_change_of("role", it));
+            if !self.hides_states {
+                self.add_last_change(run, id, end, &enters);
+                self.steps.extend(claim);
+            }
+        }
+        // If the servers describe no role or term, only the score can find their elections.
+        self.is_complete = !self.paths.is_empty();
+    }
+}
+
+/// Returns the step of a violation and a line about its location, unless the trace lacks the step.
+fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
+    let Some(place) = &breach.place else {
+        return Some((last_restart(run, breach.server)?, String::new()));
+    };
+    let mut steps = run.steps.all.iter();
+    let time = breach.nanos;
+    let Some(thread) = breach.thread else {
+        let sender = Party::Server(breach.server);
+        let request = steps.position(|step| {
+            let call = step.call.as_ref().filter(|_| !step.is_superseded);
+            call.is_some_and(|call| call.caller == sender && call.since == time)
+        });
+        return Some((request?, format!("sent at {place}")));
+    };
+    let step = steps.rposition(|step| match (step.kind, &step.call) {
+        _ if step.t > time => false,
+        (Kind::Arrival, Some(call)) if call.thread == thread => {
+            matches!(call.returned, Some((t, true)) if (t..t + LATE_NANOS).contains(&time))
+        }
+        (Kind::Arrival, _) => step.thread == thread,
+        (Kind::Local | Kind::Action, _) => step.thread == thread && time < step.t + MILLISECOND,
+        _ => false,
+    });
+    Some((step?, format!("under the lock at {place}")))
+}
+
+/// Returns the last step in which a different thread has written what a call names, such as a key.
+/// If the server shows no state, an accepted call of the same method counts as a write.
+fn other_writer(run: &Run, call: usize) -> Option<usize> {
+    let own = &run[call];
+    let thread = own.call.as_ref()?.thread;
+    let server = own.party.server()?;
+    let name = payload::strings(&own.text).next()?;
+    let changes =
+        |&it: &usize| run[it].changes_of(server).any(|it| payload::has_key(&it.path, name));
+    let is_rival = |&it: &usize| {
+        let step = &run[it];
+        (&step.party, &step.label) == (&own.party, &own.label)
+            && payload::strings(&step.text).next() == Some(name)
+            && step.call.as_ref().is_some_and(|it| it.thread != thread)
+            && step.reply.as_ref().is_some_and(|it| !it.split(", ").any(heuristics::is_rejection))
+    };
+    before(run, call).find(changes).or_else(|| before(run, call).find(is_rival))
+}
+
+/// Returns the steps of the last service before the step `end`, the latest first.
+fn before(run: &Run, end: usize) -> impl Iterator<Item = usize> {
+    let steps = run.distinct_steps.iter().rev().copied();
+    steps.filter(move |index| (run.service_start..end).contains(index))
+}
+
+fn last_restart(run: &Run, server: u64) -> Option<usize> {
+    let party = Party::Server(server);
+    before(run, usize::MAX).find(|&it| run[it].kind == Kind::Restart && run[it].party == party)
+}

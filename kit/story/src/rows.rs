@@ -1,0 +1,103 @@
+//! Turns a trace summary into the rows of a terminal: a heading, numbered steps and final states.
+
+use printing::{escaped, without_middle};
+use record::story::{Passage, Story};
+
+use crate::layout::wrap_after;
+use crate::render::{Length, WIDTH, fmt_secs};
+use crate::{collections, final_states};
+
+/// A long key keeps this many characters at each end.
+const KEY_HEAD_TAIL_CHARS: usize = 25;
+
+type Annotate<'a> = &'a dyn Fn(&str) -> String;
+
+/// Consecutive rows of a report, such as those of one step.
+#[doc(hidden)]
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct Block {
+    /// The rows, which are already wrapped.
+    pub rows: Vec<String>,
+    /// Whether this is the step that breaks a rule or panics.
+    pub is_marked: bool,
+}
+
+/// Formats a trace summary for a report. `annotate` adds functions to the source lines in a text.
+#[doc(hidden)]
+pub fn blocks(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<Block> {
+    format(story, Length::Core, annotate)
+}
+
+/// Formats a trace summary. An empty summary has no lines.
+pub fn lines(story: &Story, length: Length) -> Vec<String> {
+    format(story, length, &str::to_owned).into_iter().flat_map(|block| block.rows).collect()
+}
+
+/// Formats the steps of a report, as [`lines`] does with [`Length::Core`].
+pub fn background(story: &Story) -> Vec<String> {
+    lines(story, Length::Core)
+}
+
+fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
+    let plain = |rows| Block { rows, is_marked: false };
+    if !story.account.is_empty() {
+        return vec![plain(story.account.iter().map(|line| annotate(line)).collect())];
+    }
+    if let Some(stretch) = &story.stretch {
+        return vec![plain(crate::no_progress::lines(story, stretch, length))];
+    }
+    let is_brief = length == Length::Core;
+    let shown = Vec::from_iter(story.steps.iter().filter(|it| !(is_brief && it.is_extra)));
+    let Some(last) = shown.last() else { return Vec::new() };
+    let has_table = is_brief && !story.columns.is_empty();
+    let [digits, seconds] = match length {
+        Length::Core if has_table => [last.number.to_string().len().max(4), fmt_secs(last.t).len()],
+        Length::Core => [last.number.to_string().len(), fmt_secs(last.t).len()],
+        Length::Whole => [6, 7],
+    };
+    let mut blocks = vec![plain(heading(story, &shown))];
+    if has_table {
+        blocks.push(plain(vec![format!(
+            "{:>digits$} {:>seconds$} {}",
+            "step", "time", story.columns
+        )]));
+    }
+    for passage in shown {
+        let is_deciding = story.deciding.is_some_and(|(from, to)| (from..=to).contains(&passage.t));
+        let number = passage.number;
+        let number = if is_deciding { format!(">{number:5}") } else { number.to_string() };
+        let mut head = format!("{number:>digits$} {:>seconds$} ", fmt_secs(passage.t));
+        let text =
+            if is_brief && !passage.brief.is_empty() { &passage.brief } else { &passage.text };
+        let mut rows = Vec::new();
+        for line in text.lines() {
+            rows.extend(wrap_after(&head, &annotate(line), head.len() + 2, WIDTH));
+            head = " ".repeat(head.len());
+        }
+        blocks.push(Block { rows, is_marked: passage.is_marked });
+    }
+    blocks.push(plain(final_states::lines(story)));
+    blocks
+}
+
+/// Says what the steps are about, and gives the names of their servers.
+fn heading(story: &Story, shown: &[&Passage]) -> Vec<String> {
+    let subject = match &story.life {
+        None => String::new(),
+        Some(life) if life.key.is_empty() && !life.has_keys => "the latest operations, ".to_owned(),
+        Some(life) => {
+            let key = without_middle(&escaped(&life.key), KEY_HEAD_TAIL_CHARS);
+            let key =
+                if key.is_empty() { "the empty key".to_owned() } else { format!("\"{key}\"") };
+            let shard = life.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
+            format!("the history of {key}{shard}, ")
+        }
+    };
+    let servers = collections::set(shown.iter().flat_map(|passage| &passage.servers));
+    let names = story.names.iter().filter(|(id, _)| servers.contains(id));
+    let names = Vec::from_iter(names.map(|(id, name)| format!("S{id} is {}", escaped(name))));
+    let names = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
+    let total = story.left_out + story.steps.len();
+    wrap_after("", &format!("{subject}{} of {total} steps{names}:", shown.len()), 2, WIDTH)
+}

@@ -1,0 +1,146 @@
+//! Puts an invariant violation into words.
+
+use record::debug::without_middle;
+use serde::{Deserialize, Serialize};
+
+use super::handbook;
+use super::step::{Blame, OtherCause, Violation, location};
+
+/// The number of characters that a report keeps at each end of a view or a message.
+const HEAD_TAIL_CHARS: usize = 150;
+
+/// Says who breaks which rule, if the steps show that. With `doubts_request`, the server may only
+/// have obeyed a request that the run has not recorded.
+fn accusation(rule: &str, broken: &Violation, doubts_request: bool) -> Option<String> {
+    let id = broken.origin.server_id;
+    let name = match handbook::parse_rule(rule) {
+        Some(rule) => format!("rule {} of {}", rule.number, handbook::chapter_path(&rule)),
+        None => format!("the rule that {rule}"),
+    };
+    Some(match broken.blame {
+        Blame::Step if doubts_request => {
+            format!("S{id} either obeys a wrong request, or breaks {name}")
+        }
+        Blame::Step | Blame::Request => format!("S{id} breaks {name}"),
+        Blame::RuleOnly => format!("{name} is broken"),
+        Blame::Unknown => return None,
+    })
+}
+
+/// Returns the accusation and the observation in one sentence.
+pub(super) fn verdict(rule: &str, broken: &Violation, doubts_request: bool) -> String {
+    let accusation = accusation(rule, broken, doubts_request);
+    accusation.map(|it| it + ": ").unwrap_or_default() + &broken.text
+}
+
+/// Returns what the check has observed, then the handbook's rule, and then further facts.
+pub(super) fn lines(rule: &str, broken: &Violation, doubts_request: bool) -> Vec<String> {
+    let mut lines = match (handbook::parse_rule(rule), accusation(rule, broken, doubts_request)) {
+        (Some(rule), Some(accusation)) => vec![
+            format!("{} (rule {})", observation(broken), rule.number),
+            accusation
+                + &handbook::rule_text(&rule).map(|it| format!(": {it}")).unwrap_or_default(),
+        ],
+        _ => vec![verdict(rule, broken, doubts_request)],
+    };
+    lines.extend(broken.facts.iter().map(|(label, text)| format!("{label}: {}", short(text))));
+    if let Some(load) = broken.load_site.map(location) {
+        let save = match (broken.origin.lock_site, broken.origin.save_site) {
+            (None, _) => String::new(),
+            (_, None) => broken.origin.describe("its step makes no save; "),
+            (_, Some(at)) => broken.origin.describe(&format!("it saves at {}; ", location(at))),
+        };
+        lines.push(format!("{save}the restart reads the saved state at {load}"));
+    }
+    lines
+}
+
+/// A check calls the accused server "it". A sentence that stands alone needs its name.
+fn observation(Violation { text, blame, origin, .. }: &Violation) -> String {
+    let name = format!("S{}", origin.server_id);
+    let mut words = Vec::from_iter(text.split(' ').map(str::to_owned));
+    match words.iter_mut().find(|word| matches!(word.as_str(), "it" | "its")) {
+        _ if *blame == Blame::RuleOnly => {}
+        Some(word) if word == "it" => *word = name,
+        Some(word) => *word = name + "'s",
+        None => words.insert(0, format!("on {name},")),
+    }
+    words.join(" ")
+}
+
+/// What the check itself knows of the wrong step. A trace summary usually shows the same.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(crate) struct StepDetails {
+    origin: Option<String>,
+    view_changes: Vec<String>,
+}
+
+impl StepDetails {
+    pub(super) fn new(
+        Violation { blame, origin, before, after, is_divergence, .. }: &Violation,
+    ) -> Self {
+        let id = origin.server_id;
+        let mut step = match origin.lock_site.map(location) {
+            Some(call) if *blame == Blame::Request => format!("S{id} makes the call at {call}"),
+            Some(lock) => format!("S{id} acts under the lock at {lock}"),
+            None => format!("S{id} starts"),
+        };
+        if let Some(message) = origin.lock_site.and(origin.message.as_ref()) {
+            step += &format!("; the message is {}", short(&reformat_json(message)));
+        }
+        let view_changes = match before {
+            // The headline has the field in which replicas differ.
+            _ if *is_divergence || after.is_empty() => Vec::new(),
+            Some(before) => story::state_changes(before, after),
+            None => vec![after.clone()],
+        };
+        StepDetails { origin: Some(origin.describe(&step)), view_changes }
+    }
+
+    /// Returns what a trace summary lacks. If that has the step, `shown_changes` counts its changes.
+    pub(crate) fn lines(&self, shown_changes: Option<usize>) -> Vec<String> {
+        let mut lines = Vec::from_iter(self.origin.clone().filter(|_| shown_changes.is_none()));
+        if self.view_changes.len() > shown_changes.unwrap_or(0) {
+            let changes = Vec::from_iter(self.view_changes.iter().map(|it| short(it)));
+            lines.push(format!("its view in that step: {}", changes.join(", ")));
+        }
+        lines
+    }
+}
+
+pub(super) fn describe_alternative(alternative: &OtherCause) -> String {
+    match alternative {
+        OtherCause::View(advice) => format!("the view itself may be wrong: {advice}"),
+        OtherCause::Code(hint) => (*hint).to_owned(),
+        OtherCause::Step(rule, other) => {
+            let details = StepDetails::new(&other.0).lines(None).join("\n");
+            format!("perhaps {}\n{details}", verdict(rule, &other.0, false))
+        }
+    }
+}
+
+fn short(text: &str) -> String {
+    without_middle(text, HEAD_TAIL_CHARS)
+}
+
+/// Reformats the JSON in a message's description in the style of a trace summary.
+fn reformat_json(text: &str) -> String {
+    match (text.find('{'), text.rfind('}')) {
+        (Some(from), Some(to)) if from < to => {
+            format!("{}{}{}", &text[..=from], story::message(&text[from..=to]), &text[to..])
+        }
+        _ => text.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reformat_json_keeps_the_surrounding_text() {
+        let json = r#"the reply {"ok":true} of S0 to A.B {"key":"a:b","nr":[1,2]}, sent at a.rs:3"#;
+        let plain = r#"the reply {ok=true} of S0 to A.B {key="a:b", nr=[1, 2]}, sent at a.rs:3"#;
+        assert_eq!(reformat_json(json), plain);
+    }
+}
