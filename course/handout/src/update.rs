@@ -45,6 +45,7 @@ struct UpdatePlan<'a> {
 pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
+    let had_walkthroughs = record.has_walkthroughs;
     record.has_walkthroughs = options.walkthroughs.unwrap_or(record.has_walkthroughs);
     let (handout, unedited) = (record.handout()?, record.unedited_files(folder)?);
     let mut old = OldWorkspace { folder, record, handout, unedited };
@@ -52,6 +53,9 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let (mut items, mut text) = handout.student_items(kit)?;
     if !old.record.has_walkthroughs {
         walkthroughs::remove(&mut items)?;
+        if had_walkthroughs {
+            text += "warning: the workspace's earlier commits still have the walkthroughs\n";
+        }
     }
     if !facades::has_atomics(folder) {
         facades::remove_atomics(&mut items)?;

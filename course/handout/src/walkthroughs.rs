@@ -3,7 +3,8 @@
 use crate::item::Item;
 use crate::links;
 
-const SUMMARIES: [&str; 2] = ["<summary>Walkthrough</summary>", "<summary>Answer</summary>"];
+/// The summaries of the blocks begin with these words, in any case.
+const SUMMARIES: [&str; 2] = ["<summary>walkthrough", "<summary>answer"];
 
 pub(crate) fn remove(items: &mut [Item]) -> Result<(), String> {
     for item in items.iter_mut().filter(|item| links::is_markdown(&item.path)) {
@@ -14,8 +15,8 @@ pub(crate) fn remove(items: &mut [Item]) -> Result<(), String> {
     Ok(())
 }
 
-/// Returns a page without these blocks. An instructor may have added one, so a block in a different
-/// form is an error: it would otherwise reach the students unnoticed.
+/// Returns a page without these blocks. An instructor may have added one whose lines are split
+/// differently. That is an error, because the block would otherwise reach the students.
 fn without_blocks(page: &str) -> Result<String, String> {
     let mut kept = String::new();
     let mut depth = 0;
@@ -23,9 +24,10 @@ fn without_blocks(page: &str) -> Result<String, String> {
         if depth > 0 {
             depth += line.matches("<details").count();
             depth = depth.saturating_sub(line.matches("</details>").count());
-        } else if let Some(summary) = SUMMARIES.iter().find(|summary| line.contains(**summary)) {
-            if line.trim() != format!("<details>{summary}") {
-                return Err(format!("write <details>{summary} on a line of its own"));
+        } else if SUMMARIES.iter().any(|summary| line.to_ascii_lowercase().contains(summary)) {
+            let line = line.trim();
+            if !line.starts_with("<details") || !line.ends_with("</summary>") {
+                return Err(format!("<details> and its summary need a line of their own: {line}"));
             }
             depth = 1;
             // An empty line follows the block too.
@@ -49,11 +51,11 @@ mod tests {
     #[test]
     fn only_whole_walkthroughs_and_answers_are_removed() {
         let other = "<details><summary>Hint</summary>\nb\n</details>\n";
-        let start = "a\n\n  <details><summary>Answer</summary>\n\n";
+        let start = "a\n\n  <details open><summary>Answer 2</summary>\n\n";
         let page = format!("{start}{other}secret\n\n  </details>\n\n{other}");
         assert_eq!(without_blocks(&page), Ok(format!("a\n\n{other}")));
         assert!(without_blocks(start).unwrap_err().contains("lacks its </details>"));
         let split = "<details>\n<summary>Walkthrough</summary>\nsecret\n</details>\n";
-        assert!(without_blocks(split).unwrap_err().contains("on a line of its own"));
+        assert!(without_blocks(split).unwrap_err().contains("a line of their own"));
     }
 }

@@ -109,6 +109,8 @@ fn walkthroughs_stay_out_until_an_update_asks_for_them() {
         workspace.update(arguments);
         assert_eq!(workspace.read(log), whole);
     }
+    assert!(workspace.update("--no-walkthroughs").contains("earlier commits still have"));
+    assert_eq!(workspace.read(log), open_text);
 }
 
 #[test]
