@@ -11,7 +11,7 @@ use std::time::SystemTime;
 use serde::{Deserialize, Serialize};
 
 use crate::code::Code;
-use crate::{FailureKind, Finding, earlier};
+use crate::{Diagnosis, FailureKind, Finding, earlier};
 #[doc(hidden)]
 pub use store::{load, save};
 
@@ -224,10 +224,9 @@ impl Failure {
         self.finding.clone().unwrap_or_else(|| earlier::finding(&self.message))
     }
 
-    /// Returns the first line of the message, and the source location.
+    /// Returns the first sentence of the report, and the source location.
     pub fn headline(&self) -> String {
-        let place = self.place.as_ref().map(|place| format!(" (at {place})"));
-        self.message.lines().next().unwrap_or_default().to_owned() + &place.unwrap_or_default()
+        Diagnosis::of_stored(self.finding.as_ref(), &self.message, self.place.as_ref()).headline()
     }
 }
 

@@ -4,6 +4,7 @@ use std::fmt::{Debug, Display};
 
 use serde::{Deserialize, Serialize};
 
+use crate::Diagnosis;
 use crate::bundle::Operation;
 
 const HEAD_TAIL_CHARS: usize = 200;
@@ -93,6 +94,10 @@ impl FailureKind {
 pub struct Finding {
     /// The kind of the failure.
     pub kind: FailureKind,
+    /// What the report says first. The tester adds this to the results that it stores.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub diagnosis: Option<Diagnosis>,
     /// The file and line of the check. Unlike the panic location, it is the same in all tests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub check: Option<String>,

@@ -45,6 +45,9 @@ pub struct Replay {
     pub ignored: Option<&'static str>,
     /// The test's binary, if it must start without Cargo.
     pub program: Option<PathBuf>,
+    /// Whether the run ends the process, so that libtest cannot show the output that it captures.
+    #[doc(hidden)]
+    pub ends_process: bool,
     variables: Vec<(String, String)>,
 }
 
@@ -123,7 +126,9 @@ impl Replay {
         };
         let Some(test) = &self.test else { return start };
         let ignored = self.ignored.map(|flag| format!(" {flag}")).unwrap_or_default();
-        format!("{start} {test}{separator} --exact{ignored} --nocapture")
+        let is_uncaptured = self.ends_process || self.variable("VERBOSE").is_some();
+        let capture = if is_uncaptured { " --nocapture" } else { "" };
+        format!("{start} {test}{separator} --exact{ignored}{capture}")
     }
 
     fn cargo_test(&self) -> String {

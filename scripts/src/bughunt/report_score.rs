@@ -169,7 +169,9 @@ impl Scorer<'_> {
         for case in &list {
             let test = tests.iter().find(|test| test.name() == case.test);
             let test = test.with_context(|| format!("{binary} has no test {}", case.test))?;
-            self.score_case(case, cases, test, &functions, &mut stored)?;
+            // The report's commands name the package that has the test in a student's workspace.
+            let test = Test { package: binary.to_owned(), ..test.clone() };
+            self.score_case(case, cases, &test, &functions, &mut stored)?;
         }
         if self.options.renew {
             stored.write(&cases.list)?;
@@ -239,9 +241,14 @@ impl Scorer<'_> {
         switches: &str,
         likely_seeds: &[u64],
     ) -> Result<Option<(u64, String)>> {
-        // The width of the user's terminal must not split the words of a fact. A backtrace is slow,
-        // and would name functions that the report lacks.
-        let variables = [("SPLIT", switches), ("COLUMNS", "100000"), ("RUST_BACKTRACE", "0")];
+        // The width and the paths are those that a student sees. A backtrace is slow, and would
+        // name functions that the report lacks.
+        let variables = [
+            ("SPLIT", switches),
+            ("COLUMNS", "80"),
+            ("TESTER_HIDDEN_FOLDER", "course/plain/"),
+            ("RUST_BACKTRACE", "0"),
+        ];
         let variables = variables.map(|(name, value)| (name.into(), value.into()));
         let test = Test { env_vars: variables.into(), ..test.clone() };
         let path = self.report_dir.join(name.replace([':', '/'], "-") + ".txt");

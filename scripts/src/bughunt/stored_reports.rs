@@ -84,12 +84,12 @@ impl StoredReports {
 }
 
 /// Returns the report in a test's output, without what can change while the behaviour stays the
-/// same: the lines of Rust's test harness, the commands at the end, and source positions.
+/// same: the lines of Rust's test harness, and source positions.
 fn stable_part(output: &str) -> String {
     let start = output.find("--- FAIL").or(output.find("TODO ")).unwrap_or(0);
     let mut text = String::new();
     for line in output[start..].lines() {
-        if line.is_empty() || line.starts_with("seed 0x") || line.starts_with("test ") {
+        if line.is_empty() || line.starts_with("test ") {
             break;
         }
         let mut words = Vec::from_iter(line.split(' ').map(stable_word));

@@ -145,7 +145,7 @@ mod tests {
         assert_eq!(
             line(CommandBuilder::new(Clock::Virtual, &workspace, None, nothing)),
             "LAB_SEED=0x2a cargo test --release -p raft persistence::figure_8_2C -- \
-             --exact --nocapture"
+             --exact"
         );
         let manifest = PathBuf::from("/my labs/Cargo.toml");
         assert!(
@@ -157,7 +157,7 @@ mod tests {
         assert_eq!(
             line(CommandBuilder::new(Clock::Real, &workspace, Some(&manifest), preempt)),
             "LAB_SEED=0x2a LAB_CLOCK=real LAB_PREEMPT=1 cargo test --manifest-path /w/Cargo.toml -p raft \
-             persistence::figure_8_2C -- --exact --nocapture"
+             persistence::figure_8_2C -- --exact"
         );
     }
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
-use record::Finding;
 use record::line::Coverage;
+use record::{Diagnosis, Finding};
 use serde::{Deserialize, Serialize};
 
 use super::merge::RangeSet;
@@ -356,11 +356,11 @@ fn is_in_range(figure: f64) -> bool {
     (0.0..=MAX_COUNT as f64).contains(&figure)
 }
 
-/// Identifies a kind of failure by its normalized message and its source location. In the message,
+/// Identifies a kind of failure by its normalized diagnosis and its source lines. In the sentence,
 /// `#` replaces each number, because indexes, terms and server ids differ from run to run. `None`
 /// replaces `Some(#)`, because one run may print `None` where another run prints `Some(7)`. Votes
 /// differ in the same way.
-pub(crate) type FailureSignature = (String, Option<String>);
+pub(crate) type FailureSignature = (String, Vec<String>);
 
 impl FailureRecord {
     /// Creates the details of a failed run, without log and bundle.
@@ -382,9 +382,8 @@ impl FailureRecord {
 
     pub(crate) fn signature(&self) -> FailureSignature {
         let mut message = String::new();
-        // Use only the first line: further lines, such as a list of threads, differ from run
-        // to run.
-        for letter in self.message.lines().next().unwrap_or_default().chars() {
+        let diagnosis = self.diagnosis();
+        for letter in diagnosis.sentence.chars() {
             if !letter.is_ascii_digit() {
                 message.push(letter);
             } else if !message.ends_with('#') {
@@ -392,16 +391,16 @@ impl FailureRecord {
             }
         }
         let message = message.replace("Some(#)", "None").replace("vote=S#", "vote=none");
-        (message, self.place.clone())
+        (message, diagnosis.places)
     }
 
-    /// Returns the first line of the message, followed by the source location.
+    /// Returns the first sentence of the report, followed by the source location.
     pub(crate) fn headline(&self) -> String {
-        let message = self.message.lines().next().unwrap_or_default();
-        match &self.place {
-            Some(place) => format!("{message} (at {place})"),
-            None => message.to_owned(),
-        }
+        self.diagnosis().headline()
+    }
+
+    fn diagnosis(&self) -> Diagnosis {
+        Diagnosis::of_stored(self.finding.as_ref(), &self.message, self.place.as_ref())
     }
 }
 

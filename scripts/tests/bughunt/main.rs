@@ -5,6 +5,7 @@
 mod hunt;
 mod patches;
 mod play;
+mod stored_reports;
 mod support;
 mod verdicts;
 

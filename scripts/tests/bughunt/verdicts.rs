@@ -151,7 +151,7 @@ const BUGS_WITH_REPORTS: &str = r#"let bug = std::fs::read_to_string("SPLIT").or
     let breaks = |name| bug == name;
     let (id, folder) = (std::process::id(), env!("CARGO_MANIFEST_DIR"));
     println!("--- FAIL: S1 votes twice with {bug}\n  at src/a.rs:{id}:9: {folder}/b.rs:{id}, {folder}/{id}.html");
-    println!("  test: scenario line {id}: `heal`\nseed 0x1; to run it again:\n  {id}");
+    println!("  test: scenario line {id}: `heal`\nseed 0x1; to run it again:\n\n{id}");
     breaks("a") || breaks("b") || breaks("leak") && breaks("mild")"#;
 
 #[test]
@@ -166,7 +166,8 @@ fn a_changed_report_is_a_diff_until_it_is_renewed() {
     let case = |bug: &str, verb: &str| {
         format!(
             "case {bug} in votes_X, seed 1\n  --- FAIL: S1 {verb} twice with {bug}\n    \
-             at src/a.rs:N: b.rs:N, FILE.html\n    test: scenario line N: `heal`\n"
+             at src/a.rs:N: b.rs:N, FILE.html\n    test: scenario line N: `heal`\n  \
+             seed 0x1; to run it again:\n"
         )
     };
     assert_eq!(renew(""), (Some(0), [case("a", "votes"), case("b", "votes")].join("\n")));

@@ -345,7 +345,7 @@ fn the_summary_suggests_the_search_only_after_a_failure_of_safety() {
         let mut cargo = command(env!("CARGO"), bug);
         cargo.args(["test", "-p", "raft", "--", "split_vote_X", "basic_agree_2B"]);
         let text = String::from_utf8(cargo.env("LAB_SEED", "1").output().unwrap().stderr).unwrap();
-        assert!(text.contains("causes of the failures"), "{text}");
+        assert!(text.contains("to run it again"), "{text}");
         assert_eq!(text.contains("cargo lab search raft"), is_suggested, "{text}");
     }
 }

@@ -1,21 +1,20 @@
 //! Groups the failed tests of a process by their causes. The simplest test of a group gets the
-//! report, and the output ends with these reports and a list of the groups.
+//! report, and the output ends with a list of the groups and these reports, the first group's last.
 
 use std::sync::Arc;
 
-use labrt::{Clock, Failure};
+use labrt::Failure;
 use record::{FailureKind, name};
 
+use crate::report::diagnosis::{self, rank_and_label};
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
 use crate::report::{failure_report, hints};
 use crate::rules::VIEW_CAVEAT;
-use crate::run::early_exit;
 use crate::run::locks::Shared;
+use crate::run::options::RunOptions;
 use crate::run::test_name::TestName;
-
-/// The list keeps this many characters at each end of a message. The report has more.
-const HEAD_TAIL_CHARS: usize = 100;
+use crate::run::{child_test, early_exit};
 
 /// The groups, in the order of the list.
 static GROUPS: Shared<Vec<Group>> = Shared::new(Vec::new());
@@ -55,26 +54,14 @@ impl PartialEq for Symptom {
     }
 }
 
-/// How hard a failed run is to understand. The earlier fields matter more.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct DebugDifficulty {
-    is_real_time: bool,
-    is_beyond_course: bool,
-    is_torture: bool,
-    has_faults: bool,
-    peak_threads: usize,
-    rpc_count: u64,
-    /// Makes the choice independent of the order in which the tests end.
-    test: String,
-}
-
 struct Group {
     cause: Cause,
     kind: FailureKind,
-    /// This field and the next two describe the first test, which gets the report.
+    /// This field and the next one describe the first test, which gets the report.
     headline: String,
     replay_command: String,
-    difficulty: DebugDifficulty,
+    /// The smallest key of its tests. The name makes it independent of the order in which they end.
+    sort_key: (Vec<u64>, String),
     /// The command that may find a shorter form of the failure.
     search_command: Option<String>,
     tests: Vec<TestName>,
@@ -83,37 +70,36 @@ struct Group {
     deferred_outcome: Option<Outcome>,
 }
 
-/// Returns whether the report of a failure may wait for those of other tests.
+/// Returns whether a run has a report that may wait for the end of the process.
 pub(crate) fn can_defer(outcome: &Outcome) -> bool {
-    !matches!(outcome.finding.kind, FailureKind::Todo | FailureKind::NotRun)
+    outcome.failure().is_some()
+        && !matches!(outcome.finding.kind, FailureKind::Todo | FailureKind::NotRun)
         && !failure_report::needs_full_report(&outcome.options)
+        && !child_test::is_child()
 }
 
 /// Adds a run to its group, if it has failed. If another test has the group's report, returns
 /// the line that refers to that test.
 pub(crate) fn add(outcome: &Outcome) -> Option<String> {
     let failure = outcome.failure()?;
-    if outcome.finding.kind == FailureKind::NotRun {
+    if outcome.finding.kind == FailureKind::NotRun || RunOptions::edits().stop.is_some() {
         return None;
     }
     let new = Group::new(outcome, failure);
-    let lints = failure_report::find_lints(outcome).of_machine;
+    let has_own_report = failure_report::needs_full_report(&outcome.options);
     let reference = GROUPS.with(|groups| {
         let mut reference = None;
         match groups.iter_mut().find(|group| group.cause == new.cause) {
             Some(group) => {
-                group.add(new, outcome.is_deferred);
+                group.add(new, outcome.is_deferred || has_own_report);
                 reference = (group.tests[0] != outcome.test).then(|| group.cross_reference());
             }
             None => groups.push(new),
         }
-        groups.sort_by_key(|group| {
-            (group.difficulty.is_real_time, rank_and_label(group.kind).0, group.is_beyond_course())
-        });
-        early_exit::FINAL_SUMMARY.with(|ending| *ending = format_groups(groups, &lints));
+        groups.sort_by(|one, other| one.sort_key.cmp(&other.sort_key));
         reference
     });
-    if failure_report::needs_full_report(&outcome.options) { None } else { reference }
+    if has_own_report { None } else { reference }
 }
 
 /// Returns whether this is the first failure with its cause that the process shows as a warning.
@@ -128,23 +114,40 @@ pub(crate) fn is_new_warning(outcome: &Outcome) -> bool {
     })
 }
 
-/// Defers a report until the process exits, unless a simpler test failed with the same cause.
-pub(crate) fn defer_report(outcome: &Outcome) {
-    if !outcome.is_deferred {
-        return;
-    }
-    // The steps of a long run need much memory.
-    let trace_summary =
-        outcome.trace_summary.as_ref().map(|summary| Arc::new(summary.without_steps()));
+/// Updates the text that ends the process. Call this after a failure's replay.
+pub(crate) fn update_final_output(outcome: &Outcome) {
+    let Some(failure) = outcome.failure() else { return };
+    let lints = failure_report::find_lints(outcome).of_machine;
     GROUPS.with(|groups| {
         if let Some(group) = groups.iter_mut().find(|group| group.tests[0] == outcome.test) {
-            group.deferred_outcome = Some(Outcome { trace_summary, ..outcome.clone() });
+            group.headline = headline(outcome, failure);
+            if outcome.is_deferred {
+                // The steps of a long run need much memory.
+                let summary = outcome.trace_summary.as_ref();
+                let trace_summary = summary.map(|summary| Arc::new(summary.without_steps()));
+                group.deferred_outcome = Some(Outcome { trace_summary, ..outcome.clone() });
+            }
         }
+        let Some(first) = groups.first() else { return };
         let reports = failure_report::format_all(
             groups.iter().filter_map(|group| group.deferred_outcome.as_ref()),
         );
+        let mut parts = [format_groups(groups, &lints), reports.clone()];
+        // The first cause must end the output, even if it has no report here, like a `todo!`.
+        if first.deferred_outcome.is_none() {
+            parts.reverse();
+        }
+        early_exit::FINAL_SUMMARY.with(|text| *text = parts.join("\n").trim_start().to_owned());
         early_exit::DEFERRED_REPORTS.with(|text| *text = reports);
     });
+}
+
+fn headline(outcome: &Outcome, failure: &Failure) -> String {
+    let mut headline = diagnosis::diagnose(outcome, failure).headline();
+    if outcome.finding.breach.as_ref().is_some_and(|it| it.from_view) {
+        headline += &format!("\n{VIEW_CAVEAT}");
+    }
+    headline
 }
 
 impl Cause {
@@ -180,63 +183,16 @@ impl Cause {
     }
 }
 
-impl DebugDifficulty {
-    fn new(outcome: &Outcome) -> Self {
-        DebugDifficulty {
-            is_real_time: outcome.options.config.clock == Clock::Real,
-            is_beyond_course: !outcome.test.is_course_test(),
-            is_torture: name::tag(&outcome.test.path) == Some(name::TORTURE),
-            has_faults: outcome.fault_count > 0 || outcome.coverage.faults.values().any(|&has| has),
-            peak_threads: outcome.run.stats.peak_threads,
-            rpc_count: outcome.totals.map_or(0, |totals| totals.rpcs),
-            test: outcome.test.path.clone(),
-        }
-    }
-}
-
-/// Returns the rank of a kind in the list, and its name there.
-fn rank_and_label(kind: FailureKind) -> (u8, &'static str) {
-    match kind {
-        FailureKind::Panic => (1, "panic"),
-        _ if !kind.may_be_due_to_waits() => (0, "safety"),
-        FailureKind::Deadlock | FailureKind::Stuck => (2, "stuck"),
-        FailureKind::Todo => (3, "to do"),
-        FailureKind::NoEffect => (4, "no effect"),
-        FailureKind::NoProgress | FailureKind::TimeLimit => (5, "no progress"),
-        FailureKind::TooCostly | FailureKind::TooManyThreads => (6, "cost"),
-        FailureKind::OutlivesKill => (7, "leak"),
-        _ => (4, "failed check"),
-    }
-}
-
 impl Group {
     fn new(outcome: &Outcome, failure: &Failure) -> Self {
-        let cause = Cause::new(outcome, failure);
-        let (text, places) = match &cause {
-            Cause::Todo(place) => (outcome.finding.waiting.first(), place.as_slice()),
-            Cause::Violation { place, .. } => (outcome.violation_lines.first(), place.as_slice()),
-            Cause::Panic(places) | Cause::Blocked(FailureKind::OutlivesKill, places) => {
-                (None, &places[..])
-            }
-            _ => (None, &[][..]),
-        };
-        let first = text.unwrap_or(&failure.message).lines().next().unwrap_or_default();
-        let mut headline = printing::without_middle(first.trim_end_matches(':'), HEAD_TAIL_CHARS);
-        if !places.is_empty() {
-            headline += &format!(" ({})", places.join(", "));
-        }
-        let is_from_view = outcome.finding.breach.as_ref().is_some_and(|it| it.from_view);
-        if is_from_view && matches!(cause, Cause::Violation { .. }) {
-            headline += &format!("\n{VIEW_CAVEAT}");
-        }
         let is_safety = rank_and_label(outcome.finding.kind).0 == 0;
         let is_searchable = is_safety && outcome.supports_lab_search && outcome.test.is_lab_test();
         Group {
-            cause,
+            cause: Cause::new(outcome, failure),
             kind: outcome.finding.kind,
-            headline,
+            headline: headline(outcome, failure),
             replay_command: outcome.replay_command(),
-            difficulty: DebugDifficulty::new(outcome),
+            sort_key: (diagnosis::sort_key(outcome), outcome.test.short_name().to_owned()),
             search_command: is_searchable
                 .then(|| format!("cargo lab search {}", outcome.test.package)),
             tests: vec![outcome.test.clone()],
@@ -245,15 +201,16 @@ impl Group {
         }
     }
 
-    /// Adds the test of a new group. A simpler one comes first, if no report is printed yet.
-    fn add(&mut self, mut new: Group, is_held: bool) {
+    /// Adds the test of a new group. A simpler one comes first, if it can still get the report.
+    fn add(&mut self, mut new: Group, can_replace: bool) {
         if self.tests.contains(&new.tests[0]) {
             return;
         }
-        if is_held && new.difficulty < self.difficulty {
+        if can_replace && new.sort_key < self.sort_key {
             new.deferred_outcome = self.deferred_outcome.take();
             std::mem::swap(self, &mut new);
         }
+        self.sort_key = new.sort_key.min(self.sort_key.clone());
         self.tests.extend(new.tests);
     }
 
@@ -287,9 +244,21 @@ impl Group {
     }
 }
 
-/// Formats the final list of causes. `lints` name code that can cause any failure.
+/// Formats the list of causes, unless it would only repeat the report that follows it.
 fn format_groups(groups: &[Group], lints: &[String]) -> String {
     let mut text = Layout::for_stderr();
+    if groups.len() > 1 || groups[0].deferred_outcome.is_none() {
+        write_causes(&mut text, groups, lints);
+    }
+    if let Some(search_command) = groups.iter().find_map(|group| group.search_command.as_ref()) {
+        text.line(Style::Advice, "to search for a script of a few lines that breaks safety:");
+        text.command(search_command);
+    }
+    text.finish()
+}
+
+/// Lists the causes. `lints` name code that can cause any failure.
+fn write_causes(text: &mut Layout, groups: &[Group], lints: &[String]) {
     text.line(Style::Failure, "causes of the failures, safety first:");
     for (number, group) in (1..).zip(groups) {
         let (_, class) = rank_and_label(group.kind);
@@ -299,8 +268,8 @@ fn format_groups(groups: &[Group], lints: &[String]) -> String {
             &format!("{number:2}. {class} in {test} ({})", group.describe_count()),
         );
         text.push_indented(Style::Plain, &group.headline);
-        // Any other failure has its command in its report.
-        if group.kind == FailureKind::Todo {
+        // A deferred report has the command. Any other report is far above the list.
+        if group.kind == FailureKind::Todo || number == 1 && group.deferred_outcome.is_none() {
             text.command(&group.replay_command);
         }
     }
@@ -313,9 +282,4 @@ fn format_groups(groups: &[Group], lints: &[String]) -> String {
             "one mistake can cause several of these: fix the first, then test again",
         );
     }
-    if let Some(search_command) = groups.iter().find_map(|group| group.search_command.as_ref()) {
-        text.line(Style::Advice, "to search for a script of a few lines that breaks safety:");
-        text.command(search_command);
-    }
-    text.finish() + "\n"
 }

@@ -7,6 +7,7 @@ use std::path::Path;
 use labrt::time::Duration;
 use record::line::{self, Line};
 
+use crate::report::diagnosis;
 use crate::report::outcome::Outcome;
 use crate::run::early_exit;
 use crate::run::locks::Shared;
@@ -28,7 +29,7 @@ fn result_line(outcome: &Outcome) -> Line {
     let failure = outcome.failure().map(|failure| line::Failure {
         message: failure.message.clone(),
         place: failure.location.clone(),
-        finding: outcome.finding.clone(),
+        finding: diagnosis::stored_finding(outcome, failure),
     });
     let mut line = Line::new(&outcome.test.path, outcome.options.config.seed, failure);
     line.clock = Some(match outcome.options.config.clock {

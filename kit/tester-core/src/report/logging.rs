@@ -196,7 +196,7 @@ fn try_install(options: &RunOptions) -> bool {
         if is_optional {
             return false;
         }
-        console::print(
+        console::print_wrapped(
             "warning: the test has its own logger, so VERBOSE shows no debug lines, and the \
              log.txt of a bundle is empty\n",
         );

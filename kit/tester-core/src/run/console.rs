@@ -33,6 +33,11 @@ pub(crate) fn print(lines: impl AsRef<[u8]>) {
     print_raw(&printing::escaped_lines(&lines));
 }
 
+/// Like [`print()`], for prose.
+pub(crate) fn print_wrapped(text: &str) {
+    print_raw(&printing::wrap(&printing::escaped_lines(&text), printing::columns()));
+}
+
 /// Prints lines that are escaped already, and may have colours.
 pub(crate) fn print_raw(lines: &str) {
     let _guard = PRINT_LOCK.lock();

@@ -141,7 +141,7 @@ mod tests {
         };
         assert_eq!(
             command(Some("raft"), "/deps/raft-12ab"),
-            "LAB_SEED=0x0 cargo test -p raft a::x_2A -- --exact --nocapture"
+            "LAB_SEED=0x0 cargo test -p raft a::x_2A -- --exact"
         );
         for (binary, is_release) in
             [("/debug/release/raft-1", true), ("/release/debug/raft-1", false)]
@@ -150,11 +150,11 @@ mod tests {
         }
         assert_eq!(
             command(Some("starter-tests"), "/deps/kvsrv_memory-12ab"),
-            "LAB_SEED=0x0 cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact --nocapture"
+            "LAB_SEED=0x0 cargo test -p starter-tests --test kvsrv-memory a::x_2A -- --exact"
         );
         assert_eq!(
             command(None, "/my deps/raft-12ab"),
-            "LAB_SEED=0x0 '/my deps/raft-12ab' a::x_2A --exact --nocapture"
+            "LAB_SEED=0x0 '/my deps/raft-12ab' a::x_2A --exact"
         );
     }
 }

@@ -214,6 +214,7 @@ impl<'a> Session<'a> {
             if failure.message.contains("No space left on device") {
                 let limit = format!("the limit for files is {} MiB: ", RUN_LIMITS.files);
                 failure.message.insert_str(0, &limit);
+                failure.finding.diagnosis = None;
             }
             let command =
                 replay::CommandBuilder::new(runner.clock, &builder.workspace(), None, run_env_var)

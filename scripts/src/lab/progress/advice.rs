@@ -94,11 +94,16 @@ fn fix_advice(fixes: &[UnprovenFix<'_>]) -> String {
     }
     let seeds: u64 = fixes.iter().map(|it| it.seeds).sum();
     format!(
-        "next: check your fix of {tests}\n  it failed:  {}\n  \
+        "next: check your fix of {tests}\n{}  \
          an edit can hide a bug, so {seeds} seeds must pass\n  \
          test:       {LAB_CMD} next\n",
-        escaped(&open_failure.failure.headline())
+        wrapped(&format!("it failed:  {}", open_failure.failure.headline()))
     )
+}
+
+/// Returns an indented line that may be too long for the terminal.
+fn wrapped(line: &str) -> String {
+    printing::wrap(&format!("  {}", escaped(line)), printing::columns())
 }
 
 /// Returns two lines if a static may be the cause of a failure.
@@ -123,7 +128,7 @@ fn suite_advice(suite: &Suite, failed: &[(&TestHistory, &Failure)]) -> String {
         text.push_str("  before your last change:\n");
     }
     for (test, failure) in failed.iter().take(MAX_SHOWN_FAILURES) {
-        let _ = writeln!(text, "  {} fails: {}", test.name, escaped(&failure.headline()));
+        text += &wrapped(&format!("{} fails: {}", test.name, failure.headline()));
     }
     if failed.len() > MAX_SHOWN_FAILURES {
         let _ = writeln!(text, "  and {} more", failed.len() - MAX_SHOWN_FAILURES);
@@ -147,17 +152,16 @@ fn part_advice(part: &Part, failed: &[(&TestHistory, &Failure)]) -> String {
     let mut text = format!("next: {}, part {tag}\n", lab.title);
     let mut lacks_view = false;
     if let Some((test, first)) = failed.first() {
-        let headline = escaped(&first.headline()).into_owned();
+        let headline = first.headline();
         let finding = first.finding();
         lacks_view = finding.lacks_view && !test.is_outdated;
         if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
             let place = finding.check.as_ref().or(first.place.as_ref());
             let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
-            let missing = escaped(&format!("{task}{place}")).into_owned();
-            let _ = writeln!(text, "  write:      {missing}");
+            text += &wrapped(&format!("write:      {task}{place}"));
         } else {
             let TestHistory { name, failed, runs, .. } = test;
-            let _ = writeln!(text, "  {name} fails in {failed} of {runs} runs: {headline}");
+            text += &wrapped(&format!("{name} fails in {failed} of {runs} runs: {headline}"));
             text += &shared_static_note(
                 first,
                 &format!("pass the tests {tag}, and then use `lab next --skip`"),

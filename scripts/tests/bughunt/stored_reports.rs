@@ -1,0 +1,20 @@
+//! Checks that the stored failure reports of this repository fit a terminal.
+
+use std::fs;
+
+#[test]
+fn stored_reports_fit_80_columns_and_most_fit_one_screen() {
+    let mut heights = Vec::new();
+    for file in fs::read_dir("../course/bugs/reports").unwrap() {
+        for case in fs::read_to_string(file.unwrap().path()).unwrap().split("\ncase ") {
+            let rows = Vec::from_iter(case.lines().filter_map(|line| line.strip_prefix("  ")));
+            for row in rows.iter().filter(|row| !row.contains(" cargo ")) {
+                assert!(row.chars().count() <= 80, "{row}");
+            }
+            heights.push(rows.iter().take_while(|row| !row.starts_with("seed 0x")).count());
+        }
+    }
+    heights.sort_unstable();
+    let percentile = |percent: usize| heights[(heights.len() * percent).div_ceil(100) - 1];
+    assert!(percentile(50) <= 22 && percentile(90) <= 36, "{heights:?}");
+}
