@@ -27,7 +27,7 @@ const MIN_RAW_BYTES: usize = 12;
 
 /// The first random number that each abbreviation has stood for. A later number with the same last
 /// digits also gets a hash, so that the two look different.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub struct Ids(BTreeMap<u64, u64>);
 
 /// Returns whether a value in a [`message`] is `None` or `()`.

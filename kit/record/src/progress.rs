@@ -19,6 +19,10 @@ pub struct Stretch {
     /// Whether the chain is about a call without effect. Then there are no links, states and threads.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_returned: bool,
+    /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_cycle: bool,
     /// What has led to the wait. Each list has a heading, and then its sentences.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub history: Vec<Vec<String>>,
@@ -87,6 +91,6 @@ pub struct Field {
     pub name: String,
     /// The servers that have it, and their values. A long value is summarised.
     pub values: Vec<(u64, String)>,
-    /// The lines of the locks under which it has changed, the latest first.
+    /// The lines of the locks under which it has changed, the latest first. Only in older files.
     pub sites: Vec<String>,
 }

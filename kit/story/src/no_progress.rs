@@ -20,9 +20,10 @@ use record::story::Story;
 use record::{FailureKind, Finding};
 
 use crate::heuristics;
+use crate::state_table::Fields;
 use crate::steps::{MILLISECOND, Party, group};
 
-pub(crate) use render::{bullets, describe_groups, lines};
+pub(crate) use render::{bullets, describe_groups, lines, paragraph, servers_by_value};
 
 /// The threshold for a long wait. Also the minimum period to summarize, unless the run is shorter.
 const LONG_WAIT_NANOS: u64 = 1_000_000_000;
@@ -151,6 +152,9 @@ impl Progress {
         } else {
             period.has_returned = true;
         }
+        let mut waiters = self.finding.threads.iter().filter_map(|id| self.threads.live.get(id));
+        period.is_cycle =
+            self.finding.kind == FailureKind::Deadlock && waiters.any(|it| it.blocked_on.is_some());
         // A limit for a single operation names its key.
         if let Some(steps) = self.profiler.describe(self.finding.key.is_some()) {
             period.chain = steps;
@@ -214,17 +218,14 @@ impl Progress {
         // Each job of a test has its own server, and is independent of the others.
         let is_shown = |id| is_in_groups || !self.faults.is_down(id);
         self.states.retain(|id| is_shown(id) && awaited.is_none_or(|it| it == id));
-        period.fields = self.states.fields(shard);
+        let mut fields = Fields::new(shard, self.finding.index);
+        self.states.add_to(&mut fields, &self.faults, self.end);
+        period.fields = fields.finish();
         if is_in_groups {
             period.fields.retain(|field| {
                 let is_empty = field.values.iter().all(|(_, it)| it == "{}" || it == "[]");
                 !is_empty && !heuristics::is_previous_config(&field.name)
             });
-        }
-        let down = period.fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id);
-        let down = server_list(down.filter(|&id| self.faults.is_down(id)));
-        if !down.is_empty() {
-            period.situation.push(format!("{down}: the last known state is shown"));
         }
         self.states.retain(|id| !self.faults.is_down(id));
         // With a limit of 0, as for a snapshot that is not allowed, a shorter field would not help.
@@ -235,7 +236,6 @@ impl Progress {
         {
             period.situation.extend(self.states.describe_longest_field());
         }
-        period.situation.extend(self.states.describe_stale(self.end));
         period.situation.extend(self.changes.regressions.values().cloned());
     }
 
@@ -253,7 +253,7 @@ impl Progress {
 }
 
 /// Writes servers in ascending order as `S0 S2`, and three or more in a row as `S3-S5`.
-fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
+pub(crate) fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
     let ids = Vec::from_iter(crate::collections::set(ids));
     let mut names = Vec::new();
     for row in ids.chunk_by(|one, next| one + 1 == *next) {
@@ -266,7 +266,7 @@ fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
 }
 
 /// Run-length encodes a long list of numbers, as in `[101 (9 times), 100]`.
-fn run_length_encode(value: &str) -> String {
+pub(crate) fn run_length_encode(value: &str) -> String {
     let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     let items = Vec::from_iter(inner.unwrap_or_default().split(", "));
     if items.len() < 8 || items.iter().any(|item| item.parse::<i64>().is_err()) {

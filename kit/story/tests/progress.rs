@@ -108,12 +108,13 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
     }
     let expected = [
         "at 5.00 s, S2 is connected again, after a cut at 0.00 s",
-        "calls in the 5.00 s since 5.00 s (`a … b … c` means first a, later b, last c):",
-        "  50× S0 → S2 Append at a.rs:7, one per 100 ms (similar calls to S3)",
-        "      term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
-        "  50× S0 → S1 Append at a.rs:7, one per 100 ms",
-        "      term=4, prev=500 ⇒ 50× ok=true",
-        "  also: last Vote at 0.00 s (S0 → S1, no reply)",
+        "calls in the 5.00 s since 5.00 s (a … b means first a, later b):",
+        "50× S0 → S2 Append, one per 100 ms (similar to S3)",
+        "  term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
+        "  sent at a.rs:7",
+        "50× S0 → S1 Append, one per 100 ms",
+        "  term=4, prev=500 ⇒ 50× ok=true",
+        "also: last Vote at 0.00 s (S0 → S1, no reply)",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -171,7 +172,10 @@ fn a_value_that_moves_back_does_not_look_constant() {
     for entries in [entry(1), String::new(), entry(2), entry(3)] {
         run.call([0, 2], "R.Go", &format!(r#"{{"log":[{entries}]}}"#), None);
     }
-    assert_eq!(run.lines()[2].trim(), "log=[1 item] … [] … [1 item] ⇒ 4× no reply");
+    assert_eq!(
+        run.lines()[2].trim(),
+        "log=[1 item] with [0].term=1 … [] … [1 item] with [0].term=3 ⇒ 4× no reply"
+    );
 }
 
 #[test]
@@ -183,11 +187,12 @@ fn equal_fields_are_shown_and_stale_states_are_marked() {
     run.now = 10_000 * MS;
     run.state(0, 40, "S { commit: 9, applied: 0 }");
     let expected = [
-        "S2 could not be read at the end: the state shown was read at 3.00 s",
         "no calls, apart from any to an unreachable server",
-        "state at 10.00 s  S0  S2  some lines that change it",
-        "  commit          9   0   a.rs:40",
-        "  S0 S2: applied=0",
+        "at 10.00 s     S0  S2",
+        "  (status)         locked",
+        "  (last read)      3.000 s",
+        "  commit       9   0",
+        "equal on S0 S2: applied=0",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -208,8 +213,7 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "S3: a thread that was started at a.rs:1 has ended",
         "at 0.00 s, S0 restarts",
         "no calls, apart from any to an unreachable server",
-        "state at 10.00 s:",
-        "  S2: commit=2, applied=1",
+        "at 10.00 s, S2: commit=2, applied=1",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -246,7 +250,7 @@ fn hung_handler_report(reply: &str) -> Vec<String> {
 #[test]
 fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
     let expected = [
-        "pending since 0.00 s: test: get(k)",
+        "test's get(k) has been pending since 0.00 s",
         "  - S2 has not answered its Get at a.rs:9, sent at 0.00 s",
         "  - its handler polls at a.rs:50, 10 times since 1.00 s",
         "calls in the 10.00 s since 0.00 s:",
@@ -262,8 +266,8 @@ fn the_calls_inside_a_group_are_shown_whatever_their_replies_mean() {
         (r#"{"error":"StaleLeader"}"#, r#"error="StaleLeader""#),
     ] {
         let lines = hung_handler_report(reply);
-        assert_eq!(lines[4], "  10× S0 → S1 Append at a.rs:7, one per 1000 ms");
-        assert_eq!(lines[5], format!("      1 ⇒ 10× {text}"));
+        assert_eq!(lines[4], "10× S0 → S1 Append, one per 1000 ms");
+        assert_eq!(lines[5], format!("  1 ⇒ 10× {text}"));
     }
 }
 
@@ -426,7 +430,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     run.add(0, None, 0, What::Shard { shard: 8 });
     let lines = run.lines();
     let expected = [
-        "pending since 2.00 s: test: get(k) in shard 8",
+        "test's get(k) in shard 8 has been pending since 2.00 s",
         "last changes: S0 config.num 2 → 3 at 1.00 s; S1 config.num 3 → 2 at 2.00 s",
         "calls and changes that seem to concern shard 8 (all may be correct):",
         "  - S0 at 2.00 s: Push shards=[8, 9] ⇒ false from S1 (a.rs:7)",
@@ -434,8 +438,8 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     assert_eq!(lines[..4], expected);
     for line in [
         "S1: config.num went back from 3 to 2 at 2.00 s at a.rs:40",
-        "S0: the last known state is shown",
-        "  S0 S1: old={num=1, shards[8]=100}",
+        "  (status)     down     locked",
+        "equal on S0 S1: old={num=1, shards[8]=100}",
     ] {
         assert!(lines.contains(&line.to_owned()), "{line}: {lines:#?}");
     }
@@ -579,7 +583,7 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
     }
     run.state(0, 40, &state(2, "going"));
     let expected = [
-        "pending since 0.00 s: test: get(k) in shard 1",
+        "test's get(k) in shard 1 has been pending since 0.00 s",
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
         "calls and changes that seem to concern shard 1 (all may be correct):",
@@ -588,12 +592,13 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
         "calls in the 10.00 s since 0.00 s:",
-        "  16× test → S0 Get at a.rs:9, one per 500 ms",
-        "      1 ⇒ 16× false",
-        "  8× S0 → S2 Push at a.rs:7 (similar calls: S1 → S2)",
-        "      shard=1 ⇒ 8× false",
-        "state at 10.00 s:",
-        "  S0: config=2, shards[1]=going",
+        "16× test → S0 Get, one per 500 ms",
+        "  1 ⇒ 16× false",
+        "  sent at a.rs:9",
+        "8× S0 → S2 Push (similar: S1 → S2)",
+        "  shard=1 ⇒ 8× false",
+        "  sent at a.rs:7",
+        "at 10.00 s, S0: config=2, shards[1]=going",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -660,10 +665,11 @@ fn a_slow_test_shows_the_time_weighted_median_operation() {
     let expected = [
         "a typical operation, put(k), takes 50.0 ms:",
         "  - +0.0 … 40.0 ms, 5×: its handler on S2 saved the state at a.rs:55",
-        "  - +10.0 … 50.0 ms, 5×: its handler on S2 waited in sleep at a.rs:50, for 10.0 ms on average",
+        "  - +10.0 … 50.0 ms, 5×: its handler on S2 waited in sleep at a.rs:50,",
+        "    for 10.0 ms on average",
         "  - +50.0 ms: Put to S2 ⇒ ok=true",
     ];
-    assert_eq!(run.lines()[..4], expected);
+    assert_eq!(run.lines()[..5], expected);
 }
 
 #[test]
@@ -711,7 +717,90 @@ fn any_text_fits_the_terminal_and_has_no_control_characters() {
         run.state(0, 1, &text);
         run.state(1, 1, &format!("S {{ {text} }}"));
         for line in run.lines() {
-            assert!(line.chars().count() <= 96 && !line.contains(char::is_control), "{line}");
+            // A long word stays whole, but gets its own line.
+            let first = line.trim_start_matches([' ', '⇒', '→']);
+            let fits = line.chars().count() <= 76 || !first.contains(' ');
+            assert!(fits && !line.contains(char::is_control), "{line}");
         }
     }
+}
+
+/// Generates a value in `Debug` or JSON syntax. Only one of its leaves depends on `variant`.
+fn generated(seed: u64, depth: u64, variant: u64, is_json: bool) -> String {
+    let seed = seed.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
+    let [kind, size, position] = [58, 46, 34].map(|shift| (seed >> shift) as usize);
+    let padding = "é-".repeat(size % 60);
+    let count = 1 + size % 9;
+    let items = |key: &dyn Fn(usize) -> String| {
+        let own = |at| if at == position % count { variant } else { 0 };
+        let item = |at| key(at) + &generated(seed ^ at as u64, depth - 1, own(at), is_json);
+        Vec::from_iter((0..count).map(item)).join(if is_json { "," } else { ", " })
+    };
+    match (depth, kind % 4) {
+        (0, 0) => variant.to_string(),
+        (0, 1) => format!("7654321{variant}987646633"),
+        (0, 2) => format!("\"{padding}{variant}{padding}\""),
+        (0, _) => format!("[1,0,0,0,0,0,0,0,107,{variant},0,0,0,0]"),
+        (_, 0) => format!("[{}]", items(&|_| String::new())),
+        _ if is_json => format!("{{{}}}", items(&|at| format!("\"{at}\":"))),
+        (_, 1) => format!("{{{}}}", items(&|at| format!("{at}: "))),
+        _ => format!("Some(Entry {{ {} }})", items(&|at| format!("f{at}: "))),
+    }
+}
+
+#[test]
+fn values_look_equal_only_if_they_are_equal() {
+    for seed in 0..400 {
+        let value = |variant, is_json| generated(seed, seed % 4, variant, is_json);
+        let mut run = FakeRun::new();
+        run.now = 10_000 * MS;
+        // Servers differ in the first half of their value, in the second half, or not at all.
+        let states = [0, 1, 2, 3, 4, 0, 3]
+            .map(|n| format!("[{}, {}]", value(n / 2, false), value(n % 2, false)));
+        for (peer, state) in (0..).zip(&states) {
+            run.state(peer, 1, &format!("S {{ data: {state} }}"));
+        }
+        for variant in [1, 2] {
+            run.call([0, 2], "R.Go", &format!(r#"{{"data":{}}}"#, value(variant, true)), None);
+        }
+        let story = Told::of_stretch(run.progress, Steps::default()).story;
+        let lines = story::lines(&story, Length::Core);
+        assert!(lines.iter().all(|line| line.chars().count() <= 76), "{lines:#?}");
+        let period = story.stretch.unwrap();
+        let shown = Vec::from_iter(period.fields[0].values.iter().zip(&states));
+        for ((_, text), state) in &shown {
+            assert!(shown.iter().all(|it| (it.0.1 == *text) == (it.1 == *state)), "{lines:#?}");
+        }
+        let series = period.links[0].requests.fields[0]["data=".len()..].split_once(" … ");
+        assert!(series.is_some_and(|(first, last)| first != last), "{lines:#?}");
+
+        let mut steps = Steps::until(MS);
+        for state in &states[..2] {
+            let what = What::State { peer: 0, text: &format!("data={state}"), is_mixed: false };
+            steps.take(&Step { t: 0, thread: 1, name: "", server: Some(0), site: None, what });
+        }
+        let story = Told::new(steps, &Finding::default().servers([0])).story;
+        let (old, new) = story.steps[0].brief.split_once(" → ").expect("the step has a change");
+        assert!(!old.ends_with(&format!(" {new}")), "{old} → {new}");
+    }
+}
+
+#[test]
+fn equal_servers_share_a_column_and_the_disputed_instance_has_its_own_rows() {
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoProgress).index(1));
+    run.now = 10_000 * MS;
+    for (peer, chosen) in (0..).zip(["None", "Some(7)", "Some(7)"]) {
+        let slots = format!(
+            "0: Slot {{ ballot: 1, chosen: None }}, 1: Slot {{ ballot: 2, chosen: {chosen} }}"
+        );
+        run.state(peer, 1, &format!("slots={{{slots}}}"));
+    }
+    let expected = [
+        "at 10.00 s         S0    S1 S2",
+        "  slots[1].chosen  None  Some(7)",
+        "  slots: S0 {0: .., 1: ..} with [1].chosen=None;",
+        "    S1 S2 {0: .., 1: ..} with [1].chosen=Some(7)",
+        "equal on S0-S2: slots[1].ballot=2",
+    ];
+    assert_eq!(run.lines()[1..], expected);
 }

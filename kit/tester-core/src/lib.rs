@@ -69,7 +69,8 @@ pub mod for_suites {
     pub use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
     pub use crate::report::hints::ANY_DATA_RULE;
     pub use crate::run::annotations::{
-        note_access, note_interrupted_write, note_operation, note_rejection, note_without_key,
+        note_access, note_client, note_interrupted_write, note_operation, note_rejection,
+        note_without_key,
     };
     pub use crate::run::context::nanos;
     pub use crate::run::locks::Shared;

@@ -197,7 +197,7 @@ impl<'a> ReportView<'a> {
         };
         let finished = tasks.maps().filter(is_finished).count();
         let mut line = format!(
-            "this job began at {:.3}; before the error, it finished {finished} of {} map tasks",
+            "from {:.3} to the error, the job finished {finished} of {} map tasks",
             tasks.journal.begin,
             tasks.maps().count()
         );
@@ -208,7 +208,7 @@ impl<'a> ReportView<'a> {
             line += &format!(" and {finished} of {} reduce tasks", seen.len());
             if !empty.is_empty() {
                 let others = counted(empty.len(), "other reduce task");
-                line += &format!(" (Map emitted no key for the job's {others})");
+                line += &format!(" (Map emitted no key for {others})");
             }
         }
         let mut lines = vec![line];
@@ -294,7 +294,7 @@ impl<'a> ReportView<'a> {
         for index in shown {
             lines.push(self.step_text(index));
             let change = self.state_diff(index).filter(|_| self.steps[index].call().is_some());
-            lines.extend(change.map(|change| format!("{:11}then: {change}", "")));
+            lines.extend(change.map(|change| format!("    then: {change}")));
         }
         with_title("some calls and faults:", lines)
     }
@@ -318,13 +318,13 @@ impl<'a> ReportView<'a> {
             What::Call(call) => self.format_call(index, call),
             What::State(_) => {
                 format!(
-                    "changed its state at this time or earlier, probably outside its RPC handlers: {}",
+                    "has changed by now, probably outside its handlers: {}",
                     self.state_diff(index).unwrap_or_default()
                 )
             }
             _ => what.to_string(),
         };
-        format!("{at:9.3}  {who} {text}")
+        format!("  {at:.3} {who} {text}")
     }
 
     fn format_call(&self, index: usize, call: &Call) -> String {
@@ -333,14 +333,14 @@ impl<'a> ReportView<'a> {
             "()" => String::new(),
             text => printing::with_hashed_middle(text, MESSAGE_CHARS),
         };
-        let reply = match &call.reply {
-            None => "no reply".to_owned(),
-            Some((at, reply)) if at - arrived > LATE_CALL_SECS => {
-                format!("({}); the reply came at {at:.3}", brief(reply))
-            }
-            Some((_, reply)) => format!("({})", brief(reply)),
-        };
-        let text = format!("called {}({}) ⇒ {reply}", call.method, brief(&call.argument));
+        let mut text = format!("called {}({})", call.method, brief(&call.argument));
+        let reply = call.reply.as_ref().map_or("no reply".to_owned(), |(_, reply)| brief(reply));
+        if !reply.is_empty() {
+            text += &format!(" ⇒ {reply}");
+        }
+        if let Some((at, _)) = call.reply.as_ref().filter(|(at, _)| at - arrived > LATE_CALL_SECS) {
+            text += &format!("; the reply came at {at:.3}");
+        }
         let earlier = Vec::from_iter(self.steps[..index].iter().filter_map(Step::call));
         if earlier.iter().any(|other| other.sent == call.sent && other.argument == call.argument) {
             return format!("{text}; a duplicate of the call that it sent at {:.3}", call.sent);
@@ -370,7 +370,7 @@ impl<'a> ReportView<'a> {
                 && seen.insert(line)
             {
                 let line = without_middle(&plain(line), LINE_CHARS);
-                lines.insert(0, format!("{at:9.3}  {who}: {line}"));
+                lines.insert(0, format!("  {at:.3} {who}: {line}"));
             }
         }
         with_title("the last printed lines (--nocapture shows all):", lines)
@@ -414,7 +414,7 @@ impl<'a> ReportView<'a> {
             actors += &format!("; worker{plural} {} {ending}", ranges(&numbers));
         }
         [
-            format!("outputs in the end: {outputs}; `done` returned false {times}{then}"),
+            format!("final outputs: {outputs}; `done` returned false {times}{then}"),
             format!("  {actors}"),
         ]
     }

@@ -50,7 +50,8 @@ caught!(
     needs_one_server,
     broken(Mistake::SkipsACommand),
     SEEDS,
-    "and 0 of 5 servers applied it; the test needs 1",
+    ": 0 of 5 servers applied it within 2s",
+    "; the test needs 1",
     "applied: S0 S1 S2 S3 S4 "
 );
 caught!(

@@ -170,11 +170,7 @@ fn comparison(before: &Config, after: &Config, rule: String, request: Option<&Ca
             lines.push(format!("the controller has {verb} the groups {gids:?}"));
         }
     }
-    lines.push(format!("owners before {:?}\nowners after  {:?}", before.shards, after.shards));
-    let gids = BTreeSet::from_iter(before.groups.keys().chain(after.groups.keys()));
-    let counts = gids.iter().map(|it| format!("{it}: {}→{}", count(before, it), count(after, it)));
-    let counts = Vec::from_iter(counts).join(", ");
-    lines.push(format!("number of shards of each group, before→after: {counts}"));
+    lines.extend(shard_table(before, after));
     // A group can keep a shard in place of one that it gets, or that a larger group gets.
     let moved = Vec::from_iter((0..N_SHARDS).filter(|&it| before.shards[it] != after.shards[it]));
     let mut needless = Vec::new();
@@ -191,6 +187,29 @@ fn comparison(before: &Config, after: &Config, rule: String, request: Option<&Ca
         lines.push(format!("{} did not need to move", needless.join(" or ")));
     }
     lines.join("\n")
+}
+
+/// Lists the shards of each group. Only a group whose shards have changed gets a row.
+fn shard_table(before: &Config, after: &Config) -> Vec<String> {
+    let mut rows = vec![["group", "shards before", "shards after"].map(str::to_owned)];
+    let mut unchanged = Vec::new();
+    for gid in BTreeSet::from_iter(after.groups.keys().chain(&before.shards).chain(&after.shards)) {
+        let [old, new] = [before, after].map(|config| {
+            format!("{:?}", Vec::from_iter((0..N_SHARDS).filter(|&it| config.shards[it] == *gid)))
+        });
+        if old == new {
+            unchanged.push(format!("{gid}={old}"));
+        } else {
+            rows.push([gid.to_string(), old, new]);
+        }
+    }
+    let [first, second] = [0, 1].map(|at| rows.iter().map(|row| row[at].len()).max().unwrap_or(0));
+    let mut lines = Vec::new();
+    for [gid, old, new] in &rows {
+        lines.push(format!("  {gid:first$}  {old:second$}  {new}"));
+    }
+    lines.extend((!unchanged.is_empty()).then(|| format!("  unchanged: {}", unchanged.join(", "))));
+    lines
 }
 
 fn count(config: &Config, gid: &Gid) -> usize {

@@ -59,6 +59,7 @@ impl<'a> What<'a> {
                 What::Access { key, value: is("is_write").then_some(value) }
             }
             "shard" => What::Shard { shard: number("shard")? },
+            "client" => What::Client { number: number("number")? },
             "rejected" => What::Rejected,
             "result" => What::Result { text },
             "enter" => What::Enter { text },

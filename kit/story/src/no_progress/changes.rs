@@ -196,15 +196,16 @@ impl Change {
 
     /// Of a struct, only the fields that differ are shown.
     fn describe(&self, (_, name, shard): &FieldKey, with_site: bool) -> String {
+        let sides = |old, new| payload::shorten_apart(&[old, new], &collapse).join(" → ");
         let before = description::fields(&self.old);
         let after = description::fields(&self.new);
         let mut parts = Vec::new();
         if before.len() > 1 && before.len() == after.len() {
             for ((name, old), (_, new)) in before.iter().zip(&after).filter(|(a, b)| a != b) {
-                parts.push(format!("{name} {} → {}", collapse(old), collapse(new)));
+                parts.push(format!("{name} {}", sides(old, new)));
             }
         } else {
-            parts.push(format!("{} → {}", collapse(&self.old), collapse(&self.new)));
+            parts.push(sides(&self.old, &self.new));
         }
         let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
         let when = self.format_when(with_site);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use record::debug::split;
-use record::payload_text::{fields, is_id, is_null};
+use record::payload_text::{Ids, fields, is_id, is_null, message_among};
 use record::progress::Messages;
 
 use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
@@ -62,17 +62,19 @@ impl FieldStats {
     }
 
     fn describe(&self, all: &[FieldStats], with_earlier: bool) -> String {
-        let mut values = vec![abbreviate(&self.first)];
-        values.extend(self.intermediate_value().as_deref().map(abbreviate));
+        let between = self.intermediate_value();
+        let mut values = vec![self.first.as_str()];
+        values.extend(between.as_deref());
         values.retain(|_| with_earlier);
-        let remark = if self.has_several_clerks() { " (the last of several)" } else { "" };
-        values.push(abbreviate(&self.last) + remark);
+        values.push(&self.last);
+        let mut values = payload::shorten_apart(&values, &abbreviate);
         values.dedup();
+        let remark = if self.has_several_clerks() { " (the last of several)" } else { "" };
         // The outer names of a nested field would fill the line.
         let is_unique =
             all.iter().filter(|other| leaf_name(&other.name) == leaf_name(&self.name)).count() == 1;
         let name = if is_unique { leaf_name(&self.name) } else { &self.name };
-        format!("{name}{}{}", if name.is_empty() { "" } else { "=" }, values.join(" … "))
+        format!("{name}{}{}{remark}", if name.is_empty() { "" } else { "=" }, values.join(" … "))
     }
 }
 
@@ -86,6 +88,7 @@ pub(super) struct MessageStats {
     /// The fields of the messages before `unparsed`.
     parsed: Option<Vec<FieldStats>>,
     unparsed: Vec<String>,
+    ids: Ids,
 }
 
 impl MessageStats {
@@ -99,16 +102,28 @@ impl MessageStats {
         json.clone_into(&mut self.latest);
         self.unparsed.push(json.to_owned());
         if self.unparsed.len() > MAX_UNPARSED {
-            self.parsed = Some(self.fields());
+            let mut ids = std::mem::take(&mut self.ids);
+            self.parsed = Some(self.fields(&mut ids));
+            self.ids = ids;
             self.unparsed.clear();
         }
     }
 
-    fn fields(&self) -> Vec<FieldStats> {
+    /// Like [`summarize`](Self::summarize), but shows only the last message if it has been repeated
+    /// for nine tenths of the series.
+    pub(super) fn summarize_requests(&self) -> Messages {
+        if 10 * self.identical_streak < 9 * self.count {
+            return self.summarize();
+        }
+        let unparsed = vec![self.latest.clone()];
+        MessageStats { count: self.count, unparsed, ..MessageStats::default() }.summarize()
+    }
+
+    fn fields(&self, ids: &mut Ids) -> Vec<FieldStats> {
         let mut all = self.parsed.clone();
         for json in &self.unparsed {
             let is_first = all.is_none();
-            let message = payload::message(json);
+            let message = payload::hide_binary(&message_among(json, ids), &[]);
             let new = fields(&message);
             // Most messages have the fields of the one before.
             if let Some(all) = &mut all
@@ -138,7 +153,7 @@ impl MessageStats {
     pub(super) fn summarize(&self) -> Messages {
         let mut messages = Messages::default();
         messages.count = self.count;
-        let fields = self.fields();
+        let fields = self.fields(&mut self.ids.clone());
         // The numbers of different clerks would look like one that jumps or goes back.
         let is_mixed = fields.iter().any(FieldStats::has_several_clerks);
         let mut variant = "";

@@ -1,7 +1,7 @@
 //! Formats the report on a period without progress: waits, RPC statistics and server states.
 
 use printing::escaped;
-use record::progress::{Field, Link, Stretch};
+use record::progress::{Link, Messages, Stretch};
 use record::story::Story;
 
 use super::rpc_stats::MIN_LOOP_CALLS;
@@ -9,19 +9,14 @@ use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::layout::wrap_after;
 use crate::render::{Length, WIDTH};
 use crate::steps::group;
-use crate::{collections, heuristics};
+use crate::{heuristics, state_table};
 
 /// Approximate line budgets for the sections of a failure report.
 const CALL_LINES: usize = 7;
-const STATE_LINES: usize = 9;
 const THREAD_LINES: usize = 2;
 
-/// A history of this many sentences halves the budgets for calls and states.
+/// A history of this many sentences halves the budget for calls.
 const LONG_HISTORY_LEN: usize = 7;
-
-/// The limits of the state table, which has one column per server.
-const MAX_COLUMNS: usize = 7;
-const MAX_CELL_WIDTH: usize = 13;
 
 const MAX_SIMILAR_LINKS: usize = 4;
 
@@ -31,26 +26,35 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
-pub(crate) fn lines(story: &Story, period: &Stretch, length: Length) -> Vec<String> {
+type Annotate<'a> = &'a dyn Fn(&str) -> String;
+
+pub(crate) fn lines(
+    story: &Story,
+    period: &Stretch,
+    length: Length,
+    annotate: Annotate,
+) -> Vec<String> {
     let max_lines = |core| if length == Length::Core { core } else { usize::MAX };
     let mut lines = Vec::new();
     for list in [&period.chain].into_iter().chain(&period.history) {
-        lines.extend(bullets(list));
+        lines.extend(bullets(&Vec::from_iter(list.iter().map(|sentence| annotate(sentence)))));
     }
-    for sentence in period.threads.iter().take(max_lines(THREAD_LINES)) {
-        lines.extend(paragraph("", sentence));
+    if period.is_cycle && length == Length::Core {
+        return lines;
     }
     let groups = describe_groups(&story.names);
-    for sentence in period.situation.iter().chain(&groups) {
-        lines.extend(paragraph("", sentence));
+    let threads = period.threads.iter().take(max_lines(THREAD_LINES));
+    for sentence in threads.chain(&period.situation).chain(&groups) {
+        lines.extend(paragraph("", &annotate(sentence)));
     }
     if !period.has_returned {
         // The history of a shard takes most of the room.
         let is_brief = length == Length::Core && groups.is_some() && period.history.len() > 1;
         let share =
             if is_brief || period.history.concat().len() >= LONG_HISTORY_LEN { 2 } else { 1 };
-        lines.extend(call_lines(period, story.end, max_lines(CALL_LINES / share)));
-        lines.extend(state_lines(&period.fields, story.end, max_lines(STATE_LINES / share)));
+        lines.extend(call_lines(period, story.end, max_lines(CALL_LINES / share), annotate));
+        let heading = format!("at {}", fmt_secs(story.end));
+        lines.extend(state_table::lines(&heading, &period.fields, length));
     }
     lines
 }
@@ -65,10 +69,9 @@ pub(crate) fn bullets(list: &[String]) -> Vec<String> {
     lines
 }
 
-fn paragraph(head: &str, text: &str) -> Vec<String> {
-    let head = escaped(head);
-    let margin = head.chars().count().clamp(2, WIDTH / 2);
-    wrap_after(&head, &escaped(text), margin, WIDTH)
+/// Wraps a text after an indent or a bullet. Its further lines hang by two columns.
+pub(crate) fn paragraph(head: &str, text: &str) -> Vec<String> {
+    wrap_after(head, &escaped(text), head.len() - head.trim_start().len() + 2, WIDTH)
 }
 
 /// Returns the first blocks until `max_lines` is reached, then `label` and the other names.
@@ -96,7 +99,7 @@ pub(crate) fn describe_groups(names: &[(u64, String)]) -> Option<String> {
     (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
 }
 
-fn servers_by_value<'a>(
+pub(crate) fn servers_by_value<'a>(
     values: impl IntoIterator<Item = (u64, &'a str)>,
 ) -> Vec<(String, &'a str)> {
     let mut groups: Vec<(Vec<u64>, &str)> = Vec::new();
@@ -111,9 +114,8 @@ fn servers_by_value<'a>(
 
 fn heading(period: &Stretch, end: u64) -> String {
     let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
-    let messages = period.links.iter().flat_map(|it| it.replies.iter().chain([&it.requests]));
-    let has_series = messages.flat_map(|it| &it.fields).any(|field| field.contains(" … "));
-    let legend = if has_series { " (`a … b … c` means first a, later b, last c)" } else { "" };
+    let mut messages = period.links.iter().flat_map(|it| it.replies.iter().chain([&it.requests]));
+    let legend = if messages.any(has_series) { " (a … b means first a, later b)" } else { "" };
     match (&period.links[..], &period.stopped[..], &period.inside) {
         ([], [], None) => "no calls, apart from any to an unreachable server".to_owned(),
         ([], _, None) => {
@@ -122,6 +124,10 @@ fn heading(period: &Stretch, end: u64) -> String {
         ([], ..) => format!("only the calls inside groups go on, counted since {since}:"),
         _ => format!("calls in the {length} since {since}{legend}:"),
     }
+}
+
+fn has_series(messages: &Messages) -> bool {
+    messages.fields.iter().any(|field| field.contains(" … "))
 }
 
 fn link_name(link: &Link) -> String {
@@ -146,10 +152,11 @@ fn is_busiest(period: &Stretch, link: &Link) -> bool {
     busiest.is_some_and(|busiest| std::ptr::eq(busiest, link))
 }
 
-fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
+fn call_lines(period: &Stretch, end: u64, max_lines: usize, annotate: Annotate) -> Vec<String> {
     let mut lines = vec![heading(period, end)];
     let mut blocks = Vec::new();
     let mut earlier = Vec::new();
+    let mut site = String::new();
     for link in &period.links {
         let is_named = blocks.len() < CALL_LINES.max(max_lines) / 2 + 1;
         let is_new = !earlier
@@ -166,7 +173,12 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
         if is_named && is_redundant {
             blocks.push((link_summary(link), Vec::new()));
         } else if is_named || is_new || is_busiest(period, link) {
-            let lines = link_lines(&link_name(link), &link_remarks(link, end), link);
+            let lines = link_lines(
+                &(link_name(link) + &link_remarks(link, end)),
+                link,
+                &mut site,
+                annotate,
+            );
             blocks.push((link_summary(link), lines));
         }
         earlier.push(link);
@@ -187,20 +199,27 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize) -> Vec<String> {
         let other = if has_variants { " of another kind" } else { "" };
         let name =
             format!("last {}{other} at {} ({route}{result})", link.method, fmt_secs(link.last));
-        let lines = if blocks.len() < detailed { link_lines(&name, "", link) } else { vec![] };
+        let lines = if blocks.len() < detailed {
+            link_lines(&name, link, &mut site, annotate)
+        } else {
+            vec![]
+        };
         blocks.push((name, lines));
     }
     // Always show the servers' RPC loop, however many lines the client's link takes.
     let first = blocks.iter().map(|(_, lines)| lines.len()).find(|&count| count > 0);
-    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1), "  also: "));
+    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1), "also: "));
     lines.extend(period.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }
 
-fn link_lines(name: &str, remarks: &str, link: &Link) -> Vec<String> {
-    let at = if link.site.is_empty() { "" } else { " at " };
-    let mut lines = paragraph("  ", &format!("{name}{at}{}{remarks}", link.site));
-    lines.extend(paragraph("      ", &format_exchange(link)));
+/// Formats a link. Omits its call site if this equals `last_site`, that of the link before it.
+fn link_lines(title: &str, link: &Link, last_site: &mut String, annotate: Annotate) -> Vec<String> {
+    let mut lines = paragraph("", title);
+    lines.extend(wrap_after("  ", &escaped(&format_exchange(link)), 2, WIDTH));
+    if std::mem::replace(last_site, link.site.clone()) != link.site && !link.site.is_empty() {
+        lines.extend(paragraph("  ", &annotate(&format!("sent at {}", link.site))));
+    }
     lines
 }
 
@@ -218,10 +237,12 @@ fn link_remarks(link: &Link, end: u64) -> String {
     if link.last + LONG_WAIT_NANOS < end {
         text += &format!(", none after {}", fmt_secs(link.last));
     }
+    text += &describe_similar(link);
     if (3..link.requests.count).contains(&link.equal) {
-        text += &format!(", the last {} requests are identical", link.equal);
+        let end = if has_series(&link.requests) { " are equal" } else { ":" };
+        text += &format!("; the last {}{end}", link.equal);
     }
-    text + &describe_similar(link)
+    text
 }
 
 fn describe_similar(link: &Link) -> String {
@@ -229,12 +250,12 @@ fn describe_similar(link: &Link) -> String {
     if similar.is_empty() {
         String::new()
     } else if similar.iter().all(|(from, to)| *from == link.from && to.is_some()) {
-        format!(" (similar calls to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
+        format!(" (similar to {})", server_list(similar.iter().filter_map(|(_, to)| *to)))
     } else if similar.len() <= MAX_SIMILAR_LINKS {
         let routes = Vec::from_iter(similar.iter().map(|(from, to)| format_route(from, *to)));
-        format!(" (similar calls: {})", routes.join(", "))
+        format!(" (similar: {})", routes.join(", "))
     } else {
-        format!(" (similar calls on {} other connections)", similar.len())
+        format!(" (similar on {} other connections)", similar.len())
     }
 }
 
@@ -252,82 +273,4 @@ fn format_exchange(link: &Link) -> String {
         }
     }
     format!("{} ⇒ {}", link.requests.fields.join(", "), outcomes.join("; "))
-}
-
-/// Short values that differ make a table. Equal values share a line, and long ones have their own.
-fn state_lines(fields: &[Field], end: u64, max_lines: usize) -> Vec<String> {
-    let ids = collections::set(fields.iter().flat_map(|field| &field.values).map(|(id, _)| *id));
-    let mut short = Vec::new();
-    let mut equal: Vec<(String, Vec<String>)> = Vec::new();
-    let mut long = Vec::new();
-    for field in fields {
-        let groups = servers_by_value(field.values.iter().map(|(id, value)| (*id, &**value)));
-        let is_short = groups.iter().all(|(_, value)| value.chars().count() <= MAX_CELL_WIDTH);
-        if let [(who, value)] = &groups[..] {
-            let pair = format!("{}={value}", field.name);
-            match equal.iter_mut().find(|(known, _)| known == who) {
-                Some((_, pairs)) => pairs.push(pair),
-                None => equal.push((who.clone(), vec![pair])),
-            }
-        } else if is_short && field.values.len() == ids.len() && ids.len() <= MAX_COLUMNS {
-            short.push(field);
-        } else {
-            let values = Vec::from_iter(groups.iter().map(|(who, value)| format!("{who} {value}")));
-            let lines = paragraph(&format!("  {}: ", field.name), &values.join("; "));
-            long.push((field, lines));
-        }
-    }
-    if fields.is_empty() {
-        return Vec::new();
-    }
-    let mut lines = state_table(&format!("state at {}", fmt_secs(end)), &short);
-    for (who, pairs) in equal {
-        lines.extend(paragraph(&format!("  {who}: "), &pairs.join(", ")));
-    }
-    // Shards matter most, and tables of random ids least.
-    long.sort_by_cached_key(|(Field { name, values, .. }, block)| {
-        let is_shards = heuristics::mentions_shard(name);
-        let has_ids = values.iter().any(|(_, value)| crate::payload::has_id(value));
-        (!is_shards, is_shards && heuristics::mentions_config(name), has_ids, block.concat().len())
-    });
-    let long = Vec::from_iter(long.into_iter().map(|(field, block)| (field.name.clone(), block)));
-    let left = max_lines.saturating_sub(lines.len()).max(2);
-    lines.extend(fit_blocks(long, left, "  fields not shown: "));
-    lines
-}
-
-/// Returns a row for each field, with the lines that write it if there is room.
-fn state_table(heading: &str, fields: &[&Field]) -> Vec<String> {
-    let Some(first) = fields.first() else { return vec![format!("{heading}:")] };
-    let mut lines = vec![heading.to_owned()];
-    lines.extend(fields.iter().map(|field| format!("  {}", escaped(&field.name))));
-    for (column, (id, _)) in first.values.iter().enumerate() {
-        let cells = fields.iter().map(|field| field.values[column].1.clone());
-        add_column(&mut lines, format!("S{id}"), cells.collect());
-    }
-    let long = "some lines that change it";
-    for (count, heading) in [(3, long), (2, long), (1, long), (1, "changed by")] {
-        let mut wide = lines.clone();
-        let cells = Vec::from_iter(fields.iter().map(|field| format_write_sites(field, count)));
-        if cells.iter().any(|cell| !cell.is_empty()) {
-            add_column(&mut wide, heading.to_owned(), cells);
-        }
-        if wide.iter().all(|line| line.chars().count() <= WIDTH) {
-            return wide;
-        }
-    }
-    lines
-}
-
-/// Writes the latest lines that have changed a field, without their folders.
-fn format_write_sites(field: &Field, count: usize) -> String {
-    let names = field.sites.iter().take(count).filter_map(|site| site.rsplit('/').next());
-    Vec::from_iter(names).join(", ")
-}
-
-fn add_column(lines: &mut [String], heading: String, cells: Vec<String>) {
-    let width = lines.iter().map(|line| line.chars().count()).max().unwrap_or_default();
-    for (line, cell) in lines.iter_mut().zip([heading].into_iter().chain(cells)) {
-        *line = format!("{line:width$}  {}", escaped(&cell)).trim_end().to_owned();
-    }
 }

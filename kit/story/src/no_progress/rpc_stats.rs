@@ -369,7 +369,7 @@ impl LinkStats {
         link.method = key.name().to_owned();
         link.site.clone_from(&self.site);
         link.last = self.last;
-        link.requests = self.requests.summarize();
+        link.requests = self.requests.summarize_requests();
         let span = self.last.saturating_sub(self.first_call_at.unwrap_or(self.last));
         link.interval = span / (self.requests.count.max(2) - 1);
         link.equal = self.requests.identical_streak;

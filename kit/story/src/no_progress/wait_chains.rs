@@ -25,12 +25,14 @@ impl WaitReporter<'_> {
     pub(super) fn describe_chain(&mut self, mut thread: u64, operation: &Operation) -> Vec<String> {
         let more = match self.threads.pending().count() - 1 {
             0 => String::new(),
-            count => format!("; {count} more pending"),
+            count => format!(" ({count} more pending)"),
         };
         let (since, client) = (fmt_secs(operation.since), &operation.client);
         let shard = operation.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
-        let mut lines =
-            vec![format!("pending since {since}: {client}: {}{shard}{more}", operation.name())];
+        let mut lines = vec![format!(
+            "{client}'s {}{shard} has been pending since {since}{more}",
+            operation.name()
+        )];
         let mut polls = operation.polling_sites(false, self.end);
         let mut handler_polls = operation.polling_sites(true, self.end);
         let mut subject = "it";

@@ -59,6 +59,12 @@ pub trait Node: Send + Sync + 'static {
         None
     }
 
+    /// Describes the server's consensus peer, like [`describe`](Self::describe). A report shows it
+    /// if the server's own state is locked at the end, as while a handler waits for Paxos.
+    fn describe_peer(&self) -> Option<String> {
+        None
+    }
+
     /// If the servers of the cluster are replicas, returns the name of the [rule](crate::rules)
     /// that they have the same state at the same index of their log.
     fn replica_rule(&self) -> Option<&'static str> {
@@ -97,7 +103,8 @@ pub trait Node: Send + Sync + 'static {
 ///
 /// The server needs the methods `services`, `kill` and `is_leader`. After `without`,
 /// list those that it does not need: `kill` then does nothing, and `is_leader` is
-/// always false. The method `describe() -> String` is always [optional](crate::optional!).
+/// always false. The methods `describe` and `describe_peer`, which return a `String`, are always
+/// [optional](crate::optional!).
 ///
 /// For replicas, end with `replicas "the name of a rule";`. If the server has the method
 /// `show_replica(&self, show: impl FnOnce(u64, &dyn Debug))`, the tester then compares their states.
@@ -137,6 +144,10 @@ macro_rules! node {
 
                 fn describe(&self) -> Option<String> {
                     $crate::optional!(describe, $server, &self.0)
+                }
+
+                fn describe_peer(&self) -> Option<String> {
+                    $crate::optional!(describe_peer as describe, $server, &self.0)
                 }
 
                 $(
@@ -184,6 +195,10 @@ impl<N: Node + ?Sized> Node for Box<N> {
 
     fn describe(&self) -> Option<String> {
         N::describe(self)
+    }
+
+    fn describe_peer(&self) -> Option<String> {
+        N::describe_peer(self)
     }
 
     fn replica_rule(&self) -> Option<&'static str> {

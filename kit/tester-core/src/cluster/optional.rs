@@ -15,6 +15,7 @@ use crate::rules::Show;
 /// | call | result |
 /// |---|---|
 /// | `optional!(describe, Server, server)` | the description; `None` if it is missing or empty |
+/// | `optional!(name as describe, Server, server)` | the same for a method with another name |
 /// | `optional!(show_replica, Server, server, show)` | nothing |
 /// | `optional!(view, Server, server, lab, View, Shown)` | the view, or else a `None::<Shown>` |
 ///
@@ -44,7 +45,8 @@ macro_rules! optional {
         };
         $crate::optional::If::<{ SIZE == size_of::<$view>() }>::then($server).view()
     }};
-    ($method:ident, $type:ty, $server:expr $(, $argument:expr)?) => {{
+    ($method:ident, $($rest:tt)+) => { $crate::optional!($method as $method, $($rest)+) };
+    ($method:ident as $like:ident, $type:ty, $server:expr $(, $argument:expr)?) => {{
         #[allow(dead_code, reason = "the method of the server takes precedence")]
         trait Missing {
             fn $method() {}
@@ -53,7 +55,7 @@ macro_rules! optional {
 
         #[allow(unused_imports, reason = "only one of them applies")]
         use $crate::optional::{Describes as _, Ignored as _, ShowsReplica as _};
-        $crate::optional::Method(<$type>::$method, $server).$method($($argument)?)
+        $crate::optional::Method(<$type>::$method, $server).$like($($argument)?)
     }};
 }
 

@@ -15,6 +15,9 @@ labrt::trace_events! {
     /// value that it writes.
     Access = "access" { key_bytes: usize, is_write: bool }
 
+    /// The history records the thread's next operation as one of this client.
+    Client = "client" { number: usize }
+
     /// The key of the operation belongs to this shard.
     Shard = "shard" { shard: usize }
 
@@ -65,6 +68,11 @@ pub fn note_change() {
 /// Adds a result to the thread's latest [action](note_action) or [wait](note_wait).
 pub fn note_result(text: impl FnOnce() -> String) {
     trace::note(Ending {}, text);
+}
+
+/// Tells the trace summary under which number the history records the thread's next operation.
+pub fn note_client(number: usize) {
+    trace::note(Client { number }, String::new);
 }
 
 /// Adds the start of a client operation to the trace summary.

@@ -431,7 +431,7 @@ fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
         }
     }
     let stuck = report!(body, "WAIT" => "70000");
-    assert_lines(&stuck, &["pending since 70.00 s: test: get(k)", "time limit"]);
+    assert_lines(&stuck, &["test's get(k) has been pending since 70.00 s", "time limit"]);
     assert_eq!(stuck.matches("pending since").count(), 1, "{stuck}");
     assert_lines(&report!(body, "WAIT" => "700"), &["time limit", "pending since"]);
 }

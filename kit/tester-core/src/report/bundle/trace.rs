@@ -94,6 +94,7 @@ fn is_summary_only(kind: &str) -> bool {
                 | "rejected"
                 | "rendezvous"
                 | "shard"
+                | "client"
                 | "stopping"
         )
 }

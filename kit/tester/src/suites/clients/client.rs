@@ -7,7 +7,7 @@ use labrt::thread;
 
 use super::history::{Calls, History, RecordedCall};
 use super::linearizability;
-use crate::for_suites::note_operation;
+use crate::for_suites::{note_client, note_operation};
 use crate::{ClerkEnds, Context, note_result};
 
 /// A clerk and its connections.
@@ -44,6 +44,9 @@ impl<C, R: Calls> Client<C, R> {
         log::debug!(target: "CLNT", "{} calls {what}", thread::label());
         let target = self.number.map(|number| (&*self.history, number));
         let call = RecordedCall::begin(&self.context, target, fmt::format(what));
+        if let Some(number) = self.number {
+            note_client(number);
+        }
         note_operation(|| what.to_string());
         call
     }

@@ -1,0 +1,173 @@
+//! Turns the state dumps of several servers into fields with short values.
+
+use std::collections::BTreeMap;
+
+use printing::without_middle;
+use record::debug::{canonical, split};
+use record::description;
+use record::payload_text::{Ids, plain_among};
+use record::progress::Field;
+
+use crate::heuristics::{self, shard_items};
+use crate::layout::collapse;
+use crate::no_progress::run_length_encode;
+use crate::payload::{self, hide_binary, shorten_apart};
+
+/// Longer values are summarized.
+pub(crate) const MAX_VALUE_LEN: usize = 64;
+
+const STRING_END_CHARS: usize = 10;
+
+/// Collects whole values, and shortens them only when it can compare them.
+#[derive(Default)]
+pub(crate) struct Fields {
+    shard: Option<u64>,
+    index: Option<u64>,
+    all: Vec<Field>,
+    ids: Ids,
+}
+
+impl Fields {
+    /// The shard and the index of the failure get their own fields, such as `instances[4].decided`.
+    pub(crate) fn new(shard: Option<u64>, index: Option<u64>) -> Self {
+        Fields { shard, index, ..Fields::default() }
+    }
+
+    /// Marks a server whose state is not current. `status` says why, and may be empty.
+    pub(crate) fn mark(&mut self, server: u64, status: &str, read_at: u64) {
+        self.push(server, super::STATUS, status);
+        self.push(server, super::LAST_READ, &format!("{:.3} s", read_at as f64 / 1e9));
+    }
+
+    pub(crate) fn add(&mut self, server: u64, name: &str, value: &str) {
+        // The names of a configuration's servers are long, and the report has a line for them.
+        let has_names =
+            name.contains('.') && heuristics::mentions_groups(heuristics::leaf_name(name));
+        if has_names || heuristics::is_own_id(name) {
+            return;
+        }
+        let value = hide_binary(&plain_among(name, value, &mut self.ids), &[]);
+        let is_map = value.starts_with('{');
+        if let Some((name, item)) = shard_item(name, &value, self.shard) {
+            self.push(server, &name, item);
+            // Only the keys of a map and the variants in a list may show that another shard is stuck.
+            if !(is_map
+                || value.starts_with('[') && summarize_value(&value).contains(char::is_uppercase))
+            {
+                return;
+            }
+        } else if let Some(key) = self.index.filter(|_| is_map).map(|index| format!("[{index}]"))
+            && let Some((_, item)) = description::children(&value).iter().find(|it| it.0 == key)
+        {
+            let mut parts = description::children(item);
+            if parts.first().is_none_or(|(path, _)| !path.starts_with('.')) {
+                parts = vec![(String::new(), item)];
+            }
+            for (path, part) in parts {
+                self.push(server, &format!("{name}{key}{path}"), part);
+            }
+        }
+        self.push(server, name, &value);
+    }
+
+    fn push(&mut self, server: u64, name: &str, value: &str) {
+        if value.is_empty() {
+            return;
+        }
+        // A description may have a name twice, such as the `applied` of a service and of its Raft.
+        let lacks_server = |field: &Field| field.values.iter().all(|(id, _)| *id != server);
+        let known = self.all.iter().position(|field| field.name == name && lacks_server(field));
+        let at = known.unwrap_or(self.all.len());
+        if known.is_none() {
+            self.all.push(Field::default());
+            name.clone_into(&mut self.all[at].name);
+        }
+        self.all[at].values.push((server, value.to_owned()));
+    }
+
+    pub(crate) fn finish(mut self) -> Vec<Field> {
+        for field in &mut self.all {
+            let values = Vec::from_iter(field.values.iter().map(|(_, value)| value.as_str()));
+            let texts = shorten_apart(&values, &|value| summarize(value, self.shard));
+            for ((_, value), text) in field.values.iter_mut().zip(texts) {
+                *value = text;
+            }
+        }
+        self.all
+    }
+}
+
+/// If a field has an item for the shard, returns the name and the value of this item.
+fn shard_item<'a>(name: &str, value: &'a str, shard: Option<u64>) -> Option<(String, &'a str)> {
+    let shard = shard?;
+    Some((format!("{name}[{shard}]"), shard_items(name, value)?.remove(&shard)?))
+}
+
+/// Abbreviates a value. A struct keeps its fields, also inside an option.
+fn summarize(value: &str, shard: Option<u64>) -> String {
+    let inner = value.strip_prefix("Some(").and_then(|rest| rest.strip_suffix(')'));
+    if !value.starts_with(['[', '{'])
+        && let fields @ [_, _, ..] = &description::fields(inner.unwrap_or(value))[..]
+        && value.len() > MAX_VALUE_LEN
+    {
+        let mut pairs = Vec::new();
+        for (name, value) in fields.iter().filter(|(name, _)| !heuristics::mentions_groups(name)) {
+            let (name, value) = shard_item(name, value, shard).unwrap_or((name.clone(), value));
+            pairs.push(format!("{name}={}", summarize(value, shard)));
+        }
+        return format!("{{{}}}", pairs.join(", "));
+    }
+    // Equal maps may list their keys in different orders.
+    let is_small_map = value.starts_with('{') && value.len() <= 16 * MAX_VALUE_LEN;
+    summarize_value(&if is_small_map { canonical(value) } else { value.to_owned() })
+}
+
+/// Abbreviates a value. A collection is reduced to its length, variants or keys.
+fn summarize_value(value: &str) -> String {
+    let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
+    let is_log = value.starts_with('[') && value.contains(" { ");
+    if value.len() <= MAX_VALUE_LEN && !is_log {
+        return run_length_encode(value);
+    }
+    if value.starts_with('"') {
+        return without_middle(value, STRING_END_CHARS);
+    }
+    let Some(inner) = inner else {
+        return without_middle(&collapse(value), MAX_VALUE_LEN / 2);
+    };
+    let items = split(inner);
+    let count =
+        if items.len() == 1 { "1 item".to_owned() } else { format!("{} items", items.len()) };
+    let mut variants: BTreeMap<&str, usize> = BTreeMap::new();
+    for item in &items {
+        *variants.entry(variant_name(item)).or_default() += 1;
+    }
+    if (2..=4).contains(&variants.len()) && !variants.contains_key("") {
+        let counts = Vec::from_iter(variants.iter().map(|(name, n)| format!("{n} with {name}")));
+        return format!("[{count}: {}]", counts.join(", "));
+    }
+    let keys = Vec::from_iter(items.iter().filter_map(|item| Some(item.split_once(": ")?.0)));
+    if value.starts_with('[') || keys.len() < items.len() {
+        return format!("[{count}]");
+    }
+    match keys.join(",") {
+        _ if items.len() == 1 && value.len() <= 3 * MAX_VALUE_LEN / 2 => value.to_owned(),
+        // A key that is a struct has been cut at its first field.
+        all if all.len() <= MAX_VALUE_LEN / 2 && !all.contains('{') => {
+            format!("{{{}: ..}}", keys.join(": ..,"))
+        }
+        _ => format!("{{{count}}}"),
+    }
+}
+
+/// Returns the first variant without values in an item, such as `Done`, or else its first name.
+fn variant_name(item: &str) -> &str {
+    // Words in strings are data.
+    let code = item.split('"').next().unwrap_or_default();
+    let mut names = code.split([',', ':', '}']).map(str::trim);
+    let is_name = |word: &&str| word.starts_with(char::is_uppercase) && *word != "None";
+    let plain = names.find(|word| is_name(word) && word.chars().all(payload::is_identifier_char));
+    plain
+        .or_else(|| code.split(|c| !payload::is_identifier_char(c)).find(is_name))
+        .unwrap_or_default()
+}
