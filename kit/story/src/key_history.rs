@@ -110,14 +110,7 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
     };
     let steps = history.ranked_steps();
     let named = history.named_steps(&steps);
-    let mut evidence = Evidence { named, ..history.evidence(&steps) };
-    // Steps name threads, but a history names clerks. The test's thread may use any clerk.
-    if let (Some(op), Some(recorded)) = (wrong_op, finding.operations.first())
-        && run[op.start].thread == 0
-    {
-        let remark = format!("the test acts as client {}", recorded.client);
-        evidence.remarks.entry(target.read).or_insert(remark);
-    }
+    let evidence = Evidence { named, ..history.evidence(&steps) };
     Some((steps, evidence))
 }
 

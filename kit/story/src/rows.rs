@@ -10,7 +10,7 @@ use crate::{collections, final_states};
 /// A long key keeps this many characters at each end.
 const KEY_HEAD_TAIL_CHARS: usize = 25;
 
-type Annotate<'a> = &'a dyn Fn(&str) -> String;
+pub(crate) type Annotate<'a> = &'a dyn Fn(&str) -> String;
 
 /// Consecutive rows of a report, such as those of one step.
 #[doc(hidden)]
@@ -45,7 +45,7 @@ fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
         return vec![plain(story.account.iter().map(|line| annotate(line)).collect())];
     }
     if let Some(stretch) = &story.stretch {
-        return vec![plain(crate::no_progress::lines(story, stretch, length))];
+        return vec![plain(crate::no_progress::lines(story, stretch, length, annotate))];
     }
     let is_brief = length == Length::Core;
     let shown = Vec::from_iter(story.steps.iter().filter(|it| !(is_brief && it.is_extra)));

@@ -787,7 +787,7 @@ fn values_look_equal_only_if_they_are_equal() {
 
 #[test]
 fn equal_servers_share_a_column_and_the_disputed_instance_has_its_own_rows() {
-    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoProgress).index(1));
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoProgress).index(&1));
     run.now = 10_000 * MS;
     for (peer, chosen) in (0..).zip(["None", "Some(7)", "Some(7)"]) {
         let slots = format!(

@@ -8,6 +8,7 @@ use super::rpc_stats::MIN_LOOP_CALLS;
 use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::layout::wrap_after;
 use crate::render::{Length, WIDTH};
+use crate::rows::Annotate;
 use crate::steps::group;
 use crate::{heuristics, state_table};
 
@@ -25,8 +26,6 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
-
-type Annotate<'a> = &'a dyn Fn(&str) -> String;
 
 pub(crate) fn lines(
     story: &Story,
