@@ -174,7 +174,7 @@ fn a_value_that_moves_back_does_not_look_constant() {
     }
     assert_eq!(
         run.lines()[2].trim(),
-        "log=[1 item] with [0].term=1 … [] … [1 item] with [0].term=3 ⇒ 4× no reply"
+        "log=[1 item] with [0].index=1 … [] … [1 item] with [0].index=3"
     );
 }
 
