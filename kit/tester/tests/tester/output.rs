@@ -168,8 +168,7 @@ fn a_failure_names_message_site_servers_and_replay() {
         "--- FAIL: output::a_failure_names_message_site_servers_and_replay at 0.0",
         "the body went wrong\n",
         "tests/tester/output.rs:",
-        "servers=2 alive=[0, 1] connected=[0, 1] incarnations=[1, 1]\n",
-        "    S1 alive=true connected=true incarnation=1\n",
+        "    at the end, S0 S1: alive=true, connected=true, incarnation=1\n",
         "seed 0x2a; to run it again:\n    LAB_SEED=0x2a cargo test",
         " -p tester output::a_failure_names_message_site_servers_and_replay \
              -- --exact --nocapture\n",

@@ -171,7 +171,7 @@ fn the_last_state_is_fresh_although_the_budget_is_spent() {
     fn body(ctx: &Context) {
         counts_then_sleeps(ctx, false);
     }
-    assert_lines(&report!(body), &["S2 at 9.000: count=40"]);
+    assert_lines(&report!(body), &["at 9.000 s, S2: count=40"]);
 }
 
 #[test]
@@ -179,7 +179,7 @@ fn the_last_state_of_a_locked_server_has_its_own_time() {
     fn body(ctx: &Context) {
         counts_then_sleeps(ctx, true);
     }
-    assert_lines(&report!(body), &["S2 at 1.000: (last known state) count="]);
+    assert_lines(&report!(body), &["S2: last read at 1.000 s, count="]);
 }
 
 /// S2 changes `first` while its description is locked: by another thread, or by the writer itself.
@@ -261,7 +261,7 @@ fn never_returns(ctx: &Context) {
 
 #[test]
 fn timeout_summary_shows_the_wait_and_its_replies() {
-    let steps = ["test: waits for a value", "5× test → S1 Get at", r#""k" ⇒ 5× None"#];
+    let steps = ["test: waits for a value", "5× test → S1 Get", r#""k" ⇒ 5× None"#];
     assert_lines(&report!(never_returns), &steps);
 }
 
