@@ -99,7 +99,8 @@ fn stable_part(output: &str) -> String {
         }
         text += &format!("  {}\n", words.join(" "));
     }
-    text
+    // Whether this path needs its own row depends on the machine's temporary folder.
+    text.replace("\n        FILE.html", " FILE.html")
 }
 
 /// Removes the folders of an absolute path, and writes `raft.rs:143:9` as `raft.rs:N`.

@@ -150,7 +150,7 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
 const BUGS_WITH_REPORTS: &str = r#"let bug = std::fs::read_to_string("SPLIT").or(std::env::var("SPLIT")).unwrap();
     let breaks = |name| bug == name;
     let (id, folder) = (std::process::id(), env!("CARGO_MANIFEST_DIR"));
-    println!("--- FAIL: S1 votes twice with {bug}\n  at src/a.rs:{id}:9: {folder}/b.rs:{id}, {folder}/{id}.html");
+    println!("--- FAIL: S1 votes twice with {bug}\n  at src/a.rs:{id}:9: {folder}/b.rs:{id},\n      {folder}/{id}.html");
     println!("  test: scenario line {id}: `heal`\nseed 0x1; to run it again:\n\n{id}");
     breaks("a") || breaks("b") || breaks("leak") && breaks("mild")"#;
 

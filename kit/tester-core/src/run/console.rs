@@ -33,9 +33,11 @@ pub(crate) fn print(lines: impl AsRef<[u8]>) {
     print_raw(&printing::escaped_lines(&lines));
 }
 
-/// Like [`print()`], for prose.
-pub(crate) fn print_wrapped(text: &str) {
-    print_raw(&printing::wrap(&printing::escaped_lines(&text), printing::columns()));
+/// Like [`print()`], but wraps the first line. The other lines may be commands.
+pub(crate) fn print_wrapped(text: impl AsRef<[u8]>) {
+    let text = printing::escaped_lines(&text);
+    let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
+    print_raw(&(printing::wrap(first, printing::columns()) + rest));
 }
 
 /// Prints lines that are escaped already, and may have colours.

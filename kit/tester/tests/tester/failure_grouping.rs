@@ -90,12 +90,66 @@ fn a_repeated_failure_has_its_message_and_no_replay() {
 /// Runs a test of this file with `AS_LAB`, in a process whose filter selects several tests.
 fn multi_test_output(test: &str) -> String {
     // A `ChildTest` has only one test. libtest selects the second one here, but ignores it.
+    let output = lab_command(test).arg("filters::lab::my_votes").output().unwrap();
+    String::from_utf8(output.stderr).unwrap()
+}
+
+fn lab_command(test: &str) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.args([test, "filters::lab::my_votes"]).env("AS_LAB", "1");
+    command.arg(test).env("AS_LAB", "1").env("NO_COLOR", "1").env_remove("COLUMNS");
     for name in ["LAB_BACKTRACE", "LAB_BUNDLE", "LAB_CLOCK", "LAB_REPORT", "RUST_LOG", "VERBOSE"] {
         command.env_remove(name);
     }
-    String::from_utf8(command.output().unwrap().stderr).unwrap()
+    command
+}
+
+/// Returns the rows that a command prints on a pseudo-terminal of 80x24.
+#[cfg(unix)]
+fn terminal_rows(mut command: Command) -> Vec<String> {
+    use std::{fs::File, io::Read, os::fd::FromRawFd, ptr::null_mut};
+    let (mut user, mut program) = (-1, -1);
+    let mut size = libc::winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
+    // SAFETY: the pointers are valid or may be null, and nothing else owns the new descriptors.
+    let (mut user, program) = unsafe {
+        assert_eq!(
+            libc::openpty(&mut user, &mut program, null_mut(), null_mut(), &raw mut size),
+            0
+        );
+        (File::from_raw_fd(user), File::from_raw_fd(program))
+    };
+    let mut child = command.stdout(program.try_clone().unwrap()).stderr(program).spawn().unwrap();
+    // The read ends when all copies of the program's side are closed. On Linux, that is an error.
+    drop(command);
+    let mut text = Vec::new();
+    let _ = user.read_to_end(&mut text);
+    assert!(!child.wait().unwrap().success());
+    let rows = text.split_inclusive(|&byte| byte == b'\n').flat_map(|line| line.chunks(80));
+    rows.map(|row| String::from_utf8_lossy(row).into_owned()).collect()
+}
+
+#[test]
+#[cfg(unix)]
+fn the_last_screen_has_the_first_cause_and_its_command() {
+    if let Ok(causes) = std::env::var("AS_LAB") {
+        run_failing_test("a_X", |_| {
+            let details = std::env::var("DETAILS").unwrap().parse().unwrap();
+            fail!(Disagreement, "two leaders{}", "\na detail".repeat(details));
+        });
+        if causes == "2" {
+            run_failing_test("b_2B", makes_no_progress);
+        }
+        std::panic::resume_unwind(Box::new(()));
+    }
+    for (causes, details) in [("1", "10"), ("1", "18"), ("2", "10"), ("2", "50")] {
+        let mut command = lab_command("the_last_screen_has");
+        command.env("AS_LAB", causes).env("DETAILS", details);
+        let rows = terminal_rows(command);
+        // Cargo's error and the shell's prompt take the other two rows.
+        let screen = rows[rows.len() - 22..].concat();
+        assert_eq!(screen.matches("two leaders").count(), 1, "{screen}");
+        assert!(screen.contains("cargo test -p tester a_X -- --exact"), "{screen}");
+        assert_eq!(rows.concat().contains("causes of the failures"), causes == "2");
+    }
 }
 
 #[test]
@@ -108,9 +162,7 @@ fn a_killed_process_explains_how_to_get_its_deferred_report() {
     }
     let output = multi_test_output("a_killed_process_explains");
     assert!(!output.contains("--- FAIL: a_2B at "), "the report is not held: {output}");
-    for part in
-        ["--- FAIL: a_2B, seed 0x", "\n    no agreement\n", "only its test, with its LAB_SEED"]
-    {
+    for part in ["--- FAIL: a_2B, seed 0x", "\n    no agreement\n", "LAB_SEED repeats this run"] {
         assert!(output.contains(part), "{part:?} is missing in:\n{output}");
     }
 }
@@ -125,11 +177,16 @@ fn of_several_tests_the_simplest_gets_the_report() {
         });
         run_failing_test("simple_2B", makes_no_progress);
         run_failing_test("z_X", makes_no_progress);
+        run_failing_test("other_cause_X", locks_twice);
         std::panic::resume_unwind(Box::new(()));
     }
     let output = multi_test_output("of_several_tests_the_simplest");
-    let reports = output.lines().filter(|line| line.ends_with(" at 0.000 s"));
-    assert_eq!(Vec::from_iter(reports), ["--- FAIL: simple_2B at 0.000 s"], "{output}");
+    let reports = output.lines().filter_map(|line| Some(line.split_once(" at 0.000 s")?.0));
+    assert_eq!(
+        Vec::from_iter(reports),
+        ["--- FAIL: simple_2B", "--- FAIL: other_cause_X"],
+        "{output}"
+    );
     assert!(output.contains("--- FAIL: a_X, seed "), "{output}");
     assert!(output.contains(" in simple_2B (4 tests with this symptom)"), "{output}");
     assert_eq!(output.matches(" simple_2B -- --exact").count(), 1, "{output}");
@@ -158,10 +215,13 @@ fn the_output_ends_with_the_causes() {
         " 5. no progress in a_2B (4 tests with this symptom)",
         " 6. no progress in other_words_2B (1 test)",
         "one mistake can cause several of these: fix the first, then test again",
-        "",
     ];
     assert_eq!(Vec::from_iter(list.lines().filter(|line| !line.starts_with("    "))), expected);
-    assert_eq!(list.matches("LAB_SEED=0x2a ").count(), 1, "only a `todo!` has no report: {list}");
+    assert_eq!(
+        list.matches("LAB_SEED=0x2a ").count(),
+        2,
+        "the first cause and the `todo!`: {list}"
+    );
 }
 
 #[test]
@@ -182,7 +242,7 @@ fn an_extra_lab_is_not_compared_with_the_course() {
 fn reports_fit_a_terminal_and_give_advice_once() {
     let Some(output) = stderr_of(ChildTest::new()) else { return };
     for line in output.lines().filter(|line| !line.contains("LAB_SEED=")) {
-        assert!(line.chars().count() <= 100, "{line}");
+        assert!(line.chars().count() <= 80, "{line}");
     }
     for (text, count) in [
         (" word", 50),

@@ -171,7 +171,7 @@ fn a_failure_names_message_site_servers_and_replay() {
         "    at the end, S0 S1: alive=true, connected=true, incarnation=1\n",
         "seed 0x2a; to run it again:\n    LAB_SEED=0x2a cargo test",
         " -p tester output::a_failure_names_message_site_servers_and_replay \
-             -- --exact --nocapture\n",
+             -- --exact\n",
     ]);
 }
 
@@ -225,7 +225,8 @@ fn post_run_check_can_fail_a_run_or_give_up() {
     let batch = run("20", "0").expect("this is the parent process");
     assert!(!batch.passed());
     batch.assert_contains(&[
-        "the history is wrong\n    at kit/tester/tests/tester/output.rs:",
+        " s (kit/tester/tests/tester/output.rs:",
+        ")\n    the history is wrong\n",
         "failures=1 unknown=",
     ]);
 }
@@ -369,7 +370,8 @@ fn a_repeated_run_explains_the_failure() {
     };
     let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
     output.assert_contains(&[
-        "\n    the effect\n    the cause\n    at kit/tester/tests/tester/output.rs:",
+        " s (kit/tester/tests/tester/output.rs:",
+        ")\n    the effect\n    the cause\n",
     ]);
 }
 
@@ -603,6 +605,7 @@ fn failures_are_reported_with_message_and_location() {
     assert_eq!(field_values(&entries, "rpcs"), [0, 0]);
     assert_eq!(field_values(&entries, "ops"), [0, 0]);
     assert_eq!(entries[1]["panic"], "the body went wrong");
+    assert_eq!(entries[1]["finding"]["diagnosis"]["sentence"], "the body went wrong");
     assert!(entries[1]["place"].as_str().expect("`place` is a string").contains("output.rs:"));
 }
 
