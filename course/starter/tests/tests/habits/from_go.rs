@@ -57,13 +57,13 @@ fn a_reset_moves_the_deadline_both_ways() {
     });
 }
 
-fn commit(commit_index: &RwLock<u64>, index: u64, wake: &Sender<()>) {
-    *commit_index.write() = index;
+fn advance(progress: &RwLock<u64>, index: u64, wake: &Sender<()>) {
+    *progress.write() = index;
     let _ = wake.try_send(()); // In Go: cond.Signal()
 }
 
-fn wait_for_commit(commit_index: &RwLock<u64>, index: u64, woken: &Receiver<()>) {
-    while *commit_index.read() < index {
+fn wait_to_reach(progress: &RwLock<u64>, index: u64, woken: &Receiver<()>) {
+    while *progress.read() < index {
         if woken.recv().is_err() {
             return;
         }
@@ -73,12 +73,12 @@ fn wait_for_commit(commit_index: &RwLock<u64>, index: u64, woken: &Receiver<()>)
 #[test]
 fn a_channel_wakes_the_reader_of_a_lock() {
     test_in_virtual_time("Test: condition", |_| {
-        let commit_index = RwLock::new(0);
+        let progress = RwLock::new(0);
         let (wake, woken) = bounded(1);
         thread::scope(|scope| {
-            scope.spawn(|| (1..=3).for_each(|index| commit(&commit_index, index, &wake)));
-            wait_for_commit(&commit_index, 3, &woken);
-            assert_eq!(*commit_index.read(), 3);
+            scope.spawn(|| (1..=3).for_each(|index| advance(&progress, index, &wake)));
+            wait_to_reach(&progress, 3, &woken);
+            assert_eq!(*progress.read(), 3);
         });
     });
 }
@@ -103,22 +103,22 @@ fn counting_ends_at_a_majority_or_after_the_last_vote() {
 
 enum Request {
     Heartbeat,
-    GetTerm(Sender<u64>),
+    GetRound(Sender<u64>),
 }
 
 // Start it with `thread::spawn`. It ends when `kill` drops the last sender.
 fn run_actor(requests: &Receiver<Request>, timeout: Duration) {
-    let mut term = 0;
+    let mut round = 0;
     let mut deadline = Instant::now() + timeout;
     loop {
         select! {
             recv(requests) -> request => match request {
                 Ok(Request::Heartbeat) => deadline = Instant::now() + timeout,
-                Ok(Request::GetTerm(reply)) => _ = reply.send(term),
+                Ok(Request::GetRound(reply)) => _ = reply.send(round),
                 Err(_) => return,
             },
             recv(at(deadline)) -> _ => {
-                term += 1;
+                round += 1;
                 deadline = Instant::now() + timeout;
             }
         }
@@ -126,10 +126,10 @@ fn run_actor(requests: &Receiver<Request>, timeout: Duration) {
 }
 
 // Returns `None` if the actor has ended.
-fn get_term(actor: &Sender<Request>) -> Option<u64> {
-    let (reply, term) = bounded(1);
-    actor.send(Request::GetTerm(reply)).ok()?;
-    term.recv().ok()
+fn get_round(actor: &Sender<Request>) -> Option<u64> {
+    let (reply, round) = bounded(1);
+    actor.send(Request::GetRound(reply)).ok()?;
+    round.recv().ok()
 }
 
 #[test]
@@ -140,7 +140,7 @@ fn an_actor_times_out_only_without_heartbeats() {
         for expected in [0, 0, 1] {
             actor.send(Request::Heartbeat).unwrap();
             thread::sleep(ms(200 + 200 * expected));
-            assert_eq!(get_term(&actor), Some(expected));
+            assert_eq!(get_round(&actor), Some(expected));
         }
         drop(actor);
         thread.join().unwrap();
