@@ -4,12 +4,12 @@ use printing::without_middle;
 
 use crate::evidence::Evidence;
 use crate::key_history::table::{self, Table};
-use crate::layout::{Layout, Priority, wrap_after};
+use crate::layout::{Layout, Priority};
 use crate::payload::shorten;
 use crate::render::{HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, fields, layout_step, ranked_change};
 use crate::run_stats::Run;
 use crate::steps::{Kind, Step};
-use crate::{collections, selection};
+use crate::{collections, heuristics, selection};
 
 /// The room after a step's number and time.
 pub(crate) const TEXT_WIDTH: usize = WIDTH - 13;
@@ -83,77 +83,118 @@ impl<'a> Briefs<'a> {
     fn cost(&self, index: usize, rank: usize) -> usize {
         let [event, changes] = self.layouts(index);
         let lines = if rank < MAIN_STEPS { 2 } else { 1 };
-        let height = event.height(Priority::Normal, BUDGET_WIDTH).clamp(lines, 2);
-        let event = self.fit_event(index, &event, height, BUDGET_WIDTH);
-        let mut cost = wrap_after("", &event, 0, BUDGET_WIDTH).len();
+        let mut cost = self.fit_event(index, &event, lines).chars().count().div_ceil(BUDGET_WIDTH);
         if has_visible_changes(&self.run[index]) {
             let changes = changes.fit(lines, BUDGET_WIDTH - 2, &self.evidence.values);
-            cost += wrap_after("", &changes, 0, BUDGET_WIDTH - 2).len();
+            cost += changes.chars().count().div_ceil(BUDGET_WIDTH - 2);
         }
         cost
     }
 
-    fn fit_event(&self, index: usize, event: &Layout, lines: usize, width: usize) -> String {
+    /// Shortens what happens in a step to one or two lines of the budget.
+    fn fit_event(&self, index: usize, event: &Layout, min_lines: usize) -> String {
         let wanted = &self.evidence.values;
         if !self.evidence.shown_in_full.contains(&index) {
-            return event.fit(lines, width, wanted);
+            // Any argument that varies may be the one that a handler has got wrong.
+            let lines = event.height(Priority::Normal, BUDGET_WIDTH).clamp(min_lines, 2);
+            return event.fit(lines, BUDGET_WIDTH, wanted);
         }
         event.render(&|it| without_middle(&shorten(it, WIDE_LIST_BYTES, wanted), HEAD_TAIL_CHARS))
     }
 
-    /// Returns a line for what happens, and one for the changes of each server.
+    /// Returns a line for what happens, one for the changes of each server, and one for the source
+    /// line of a violation.
     pub(crate) fn format(&self, index: usize, rank: usize) -> String {
         let step = &self.run[index];
-        let named = &self.evidence.named;
+        let Evidence { named, values, .. } = self.evidence;
         let mut lines = Vec::from_iter(self.table.rows.get(&index).cloned());
-        // "S0's thread runs at raft.rs:7" says no more than its changes do.
-        let is_implied = step.is_only_change && step.reply.is_none() && has_visible_changes(step);
-        if lines.is_empty() && !is_implied {
+        if lines.is_empty() && !is_only_change(step) {
             let [event, _] = self.layouts(index);
-            // Any argument that varies may be the one that a handler has got wrong.
-            let min = if named.marked == Some(index) { Priority::Low } else { Priority::Normal };
-            let height = event.height(min, TEXT_WIDTH).min(3);
-            let has_data = rank < MAIN_STEPS || self.evidence.remarks.contains_key(&index);
-            let height = height + usize::from(has_data && self.evidence.key_info.is_some());
-            lines.push(self.fit_event(index, &event, height, TEXT_WIDTH));
+            lines.push(
+                if rank < MAIN_STEPS
+                    || named.steps.contains(&index)
+                    || self.evidence.shown_in_full.contains(&index)
+                {
+                    self.fit_event(index, &event, 2)
+                } else {
+                    event.fit(event.height(Priority::Normal, TEXT_WIDTH).min(3), TEXT_WIDTH, values)
+                },
+            );
         }
-        let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| it.1.clone());
-        if has_visible_changes(step) {
-            // The name of a method says where its handler is.
-            let is_located = step.kind == Kind::Arrival && rank > 0
-                || !is_implied && step.kind == Kind::Local && step.continuation.is_none();
-            let is_main = rank < MAIN_STEPS || step.kind == Kind::Restart;
-            let height = if place.is_some() { 3 } else { 1 + usize::from(is_main) };
-            lines.extend(self.change_lines(step, height, !is_located && place.is_none()));
+        let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| &it.1);
+        let mut place_at = 1;
+        let is_main = rank < MAIN_STEPS || step.kind == Kind::Restart;
+        let mut height = if place.is_some() { 3 } else { 1 + usize::from(is_main) };
+        for (site, changes) in self.changes(step) {
+            if self.evidence.key_info.is_some() {
+                height = height.max(changes.height(Priority::High, TEXT_WIDTH).min(2));
+            }
+            let mut line = changes.fit(height, TEXT_WIDTH, values);
+            if place.is_some_and(|it| it.ends_with(site)) {
+                place_at = lines.len() + 1;
+            } else if self.needs_site(index, rank, site) {
+                let short = |site: String, (path, name): &(&str, &str)| site.replace(path, name);
+                line += &format!(" ({})", self.files.iter().fold(site.to_owned(), short));
+            }
+            lines.push(line);
+            // A further line, such as that of the caller, gets less room.
+            height = (height - 1).max(1);
         }
-        lines.extend(place);
+        lines.splice(place_at..place_at, place.filter(|it| !it.is_empty()).cloned());
         lines.join("\n")
     }
 
-    /// The first line gets `height` rows. A further one, such as that of the caller, gets fewer.
-    fn change_lines(&self, step: &Step, mut height: usize, has_sites: bool) -> Vec<String> {
-        let Evidence { values, named, .. } = self.evidence;
+    fn needs_site(&self, index: usize, rank: usize, site: &str) -> bool {
+        let step = &self.run[index];
+        let has_site =
+            |&it: &usize| it < index && self.run[it].sites.iter().any(|it| **it == *site);
+        match step.kind {
+            _ if site.is_empty() => false,
+            // Its text has the site.
+            Kind::Local if step.continuation.is_none() && !is_only_change(step) => false,
+            // The same line makes most changes of a key.
+            _ if self.evidence.key_info.is_some() => !self.shown.iter().any(has_site),
+            // The name of a method says where its handler is.
+            Kind::Arrival => {
+                rank == 0 && *step.sites[0] == *site && self.evidence.named.breach.is_none()
+            }
+            _ => true,
+        }
+    }
+
+    /// Groups the changes of a step by their server and their source line.
+    fn changes(&self, step: &'a Step) -> Vec<(&'a str, Layout)> {
+        let Evidence { values, named, index, .. } = self.evidence;
+        let mut groups = Vec::new();
+        if !has_visible_changes(step) {
+            return groups;
+        }
         let changes = Vec::from_iter(step.changes.iter().zip(&step.sites));
-        let mut lines = Vec::new();
         for chunk in changes.chunk_by(|(a, here), (b, there)| a.0 == b.0 && here == there) {
             let ((server, ..), site) = chunk[0];
             let mut layout = Layout::default();
             layout.push_text(format!("S{server}: "));
             for ((_, change, _), _) in chunk {
-                let (text, priority) = ranked_change(change, values);
-                let is_named = named.paths.contains(&change.path);
-                layout.push_field(text, if is_named { Priority::Required } else { priority });
+                let (text, mut priority) = ranked_change(change, values);
+                if named.paths.contains(&change.path)
+                    || index.is_some_and(|it| heuristics::is_in_item(&change.path, it))
+                {
+                    priority = Priority::Required;
+                } else if step.kind == Kind::Restart && priority == Priority::Normal {
+                    // A restart should lose things, so a gain such as `applied 3 → 4` stands out.
+                    priority = Priority::Status;
+                }
+                layout.push_field(text, priority);
             }
-            let mut line = layout.fit(height, TEXT_WIDTH, values);
-            if has_sites && !site.is_empty() {
-                let short = |site: String, (path, name): &(&str, &str)| site.replace(path, name);
-                line += &format!(" ({})", self.files.iter().fold(site.to_string(), short));
-            }
-            lines.push(line);
-            height = (height - 1).max(1);
+            groups.push((&**site, layout));
         }
-        lines
+        groups
     }
+}
+
+/// "S0's thread runs at raft.rs:7" says no more than its changes do.
+fn is_only_change(step: &Step) -> bool {
+    step.is_only_change && step.reply.is_none() && has_visible_changes(step)
 }
 
 /// A new channel, such as that of a waiting handler, shows nothing but `Sender { .. }`.

@@ -82,15 +82,18 @@ impl Named {
         let Some(wrong) = exact.or(evidence::step_at(run, id, breach.nanos)) else { return };
         self.steps.insert(0, wrong);
         self.steps.extend(last_restart(run, id).filter(|&restart| restart > wrong));
+        if !breach.related.is_empty() {
+            return;
+        }
         if breach.diverged {
             self.steps.extend(key_history::recovery_steps(run, wrong, 0));
         } else if let Some(index) = breach.index {
             self.add_last_change(run, id, wrong, &|it| heuristics::is_in_item(&it.path, index));
-        } else if breach.related.is_empty() && run[wrong].kind != Kind::Restart {
+        } else if run[wrong].kind != Kind::Restart {
             for (server, change, writer) in &run[wrong].changes {
                 if *server == id && change.is_loss() {
                     self.steps.extend(writer);
-                    self.paths.push(change.path.clone());
+                    self.paths.extend((!change.is_of_items).then(|| change.path.clone()));
                 }
             }
             self.add_all(evidence::prior_writes(run, wrong, id, breach.nanos));
@@ -171,12 +174,11 @@ fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
         return Some((last_restart(run, breach.server)?, String::new()));
     };
     let mut steps = run.steps.all.iter();
-    let time = breach.nanos;
+    let (server, time) = (Party::Server(breach.server), breach.nanos);
     let Some(thread) = breach.thread else {
-        let sender = Party::Server(breach.server);
         let request = steps.position(|step| {
             let call = step.call.as_ref().filter(|_| !step.is_superseded);
-            call.is_some_and(|call| call.caller == sender && call.since == time)
+            call.is_some_and(|call| call.caller == server && call.since == time)
         });
         return Some((request?, format!("sent at {place}")));
     };
@@ -186,7 +188,12 @@ fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
             matches!(call.returned, Some((t, true)) if (t..t + LATE_NANOS).contains(&time))
         }
         (Kind::Arrival, _) => step.thread == thread,
-        (Kind::Local | Kind::Action, _) => step.thread == thread && time < step.t + MILLISECOND,
+        // The test's thread may call several servers at one instant.
+        (Kind::Local | Kind::Action, _)
+            if step.party == server || step.changes_of(breach.server).count() > 0 =>
+        {
+            step.thread == thread && time < step.t + MILLISECOND
+        }
         _ => false,
     });
     Some((step?, format!("under the lock at {place}")))

@@ -97,7 +97,8 @@ fn heading(story: &Story, shown: &[&Passage]) -> Vec<String> {
     let servers = collections::set(shown.iter().flat_map(|passage| &passage.servers));
     let names = story.names.iter().filter(|(id, _)| servers.contains(id));
     let names = Vec::from_iter(names.map(|(id, name)| format!("S{id} is {}", escaped(name))));
-    let names = if names.is_empty() { String::new() } else { format!(" ({})", names.join(", ")) };
+    let names =
+        if names.is_empty() { String::new() } else { format!(", where {}", names.join(", ")) };
     let total = story.left_out + story.steps.len();
     wrap_after("", &format!("{subject}{} of {total} steps{names}:", shown.len()), 2, WIDTH)
 }

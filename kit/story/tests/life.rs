@@ -94,7 +94,7 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
     let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let lines = story::lines(&summary.story, Length::Core);
     let expected = [
-        r#"the history of "k" in shard 7, 5 of 12 steps (S0 is a-0, S2 is b-0):"#,
+        r#"the history of "k" in shard 7, 5 of 12 steps, where S0 is a-0, S2 is b-0:"#,
         "step  time call           data",
         r#"test → S0 Ask  "precious" ⇒ status="Fine""#,
         r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"}"#,
@@ -458,7 +458,7 @@ fn a_broken_rule_shows_its_step_and_what_it_undoes_without_filler() {
     let breach = finding.breach.insert(record::Breach::default());
     (breach.nanos, breach.thread, breach.place) = (run.t, Some(7), Some("a.rs:3".to_owned()));
     let blocks = story::blocks(&Told::new(run.steps, &finding).story, &str::to_owned);
-    assert_eq!(blocks[0].rows, ["3 of 5 steps (S0 is a-0):"]);
+    assert_eq!(blocks[0].rows, ["3 of 5 steps, where S0 is a-0:"]);
     assert!(blocks[1].rows[0].contains("choice None → Some(2)") && !blocks[1].is_marked);
     let wrong = ["5 0.009 S0: choice Some(2) → None", "        under the lock at a.rs:3"];
     assert!(blocks[3].rows == wrong && blocks[3].is_marked, "{blocks:#?}");

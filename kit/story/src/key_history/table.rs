@@ -23,7 +23,7 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
     let key = format!("\"{}\"", evidence.key_info.as_ref().filter(|it| it.has_keys)?.key);
     let mut calls = Vec::new();
     let mut names = Vec::new();
-    for &index in shown.iter().filter(|&&it| run[it].is_client_call()) {
+    for &index in collections::set(shown).into_iter().filter(|&&it| run[it].is_client_call()) {
         let Some(arguments) = other_arguments(run, index, &key) else { continue };
         for (name, _) in &arguments {
             if !names.contains(name) {
@@ -54,6 +54,9 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
     {
         let arrow = if reply.is_empty() { "" } else { " ⇒ " };
         let end = format!("{arrow}{reply}{}", remarks(run, call.0, evidence));
+        // A long reply may use the empty cells at the end of its row.
+        let width = width
+            .min((TEXT_WIDTH + 1).saturating_sub(arrow.chars().count() + reply.chars().count()));
         table.rows.insert(call.0, format!("{row:width$}{}", printing::escaped(&end)));
     }
     (calls.len() > 1 && width <= TEXT_WIDTH).then_some(table)

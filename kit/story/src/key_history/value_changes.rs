@@ -3,9 +3,9 @@
 use record::description::Change;
 
 use super::KeyHistory;
+use crate::heuristics;
 use crate::named::Named;
 use crate::steps::Kind;
-use crate::{heuristics, payload};
 
 /// How many of the last changes on the server that has answered count as recent.
 const RECENT_CHANGES: usize = 3;
@@ -45,7 +45,8 @@ impl KeyHistory<'_> {
         let KeyHistory { run, target, .. } = *self;
         let read = &run[target.read];
         let lost = self.suspect_writes.first().and_then(|write| write.value).unwrap_or_default();
-        let loses = |it: &Change| payload::mentions(&it.old, lost) && !it.new.contains(lost);
+        let is_lost = read.reply.as_ref().is_some_and(|it| !it.contains(lost));
+        let loses = |it: &Change| is_lost && it.old.contains(lost) && !it.new.contains(lost);
         let (mut recent, mut loss, mut transfer) = (Vec::new(), None, None);
         for &index in run.distinct_steps.iter().rev().take_while(|&&it| it >= run.service_start) {
             let step = &run[index];

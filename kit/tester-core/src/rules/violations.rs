@@ -223,7 +223,7 @@ fn root_cause(rule: &'static str, Broken(mut symptom): Broken) -> Cause {
             }
             Blame::RuleOnly | Blame::Unknown => symptom.text,
         };
-        cause.0.facts.push(("later", symptom.origin.describe(&text)));
+        cause.0.facts.push(symptom.origin.describe(&text));
         cause.0.related.push(symptom.origin);
     }
     (rule, cause)

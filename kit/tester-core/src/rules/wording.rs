@@ -43,7 +43,7 @@ pub(super) fn lines(rule: &str, broken: &Violation, doubts_request: bool) -> Vec
         ],
         _ => vec![verdict(rule, broken, doubts_request)],
     };
-    lines.extend(broken.facts.iter().map(|(label, text)| format!("{label}: {}", short(text))));
+    lines.extend(broken.facts.iter().map(|text| short(text)));
     if let Some(load) = broken.load_site.map(location) {
         let save = match (broken.origin.lock_site, broken.origin.save_site) {
             (None, _) => String::new(),

@@ -12,8 +12,8 @@ pub(super) fn possible<'a>(causes: impl IntoIterator<Item = &'a str>) -> String 
 /// Returns the possible causes of two leaders in one term.
 pub(super) fn of_two_leaders() -> String {
     possible([
-        "a server votes twice in a term: it clears its vote, or loses it in a restart",
-        "a candidate counts a vote of an earlier term, counts a vote twice, or needs no majority",
+        "a server votes twice: it clears its vote, or loses it in a restart",
+        "a candidate counts an old or a repeated vote, or needs no majority",
         "a leader stores a later term, but does not become a follower",
         "`start` accepts a command although its server does not lead",
     ])

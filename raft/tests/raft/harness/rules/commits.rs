@@ -42,7 +42,7 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
 pub(super) fn with_first_commit(memory: &Memory, broken: Broken, index: u64) -> Broken {
     let Some((last, step)) = memory.commit_steps.range(index..).next() else { return broken };
     let text = format!("commits up to entry {last} in term {}", step.after().term);
-    broken.with_step("earlier", step, &text)
+    broken.with_step(step, &text)
 }
 
 pub(super) fn a_leader_commits_with_a_majority(

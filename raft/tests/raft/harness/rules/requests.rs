@@ -56,5 +56,5 @@ fn sent_without_leading(memory: &Memory, step: &Step, servers: &Servers) -> Opti
         return Some(broken);
     };
     let text = format!("stops leading term {}", deposed.before()?.term);
-    Some(broken.with_step("earlier", deposed, &text))
+    Some(broken.with_step(deposed, &text))
 }

@@ -29,9 +29,11 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
     if step.follows_gap && after.term == *term && may_forget(memory, after, *candidate) {
         return Ok(());
     }
-    Err(given.broke(format!(
-        "it restarts without its vote for S{candidate} in term {term}, of which it has told others"
-    )).with_fact("after the restart", format!("{after:?}")))
+    Err(given
+        .broke(format!(
+            "it restarts without its vote for S{candidate} in term {term}, which others know of"
+        ))
+        .with_fact("after the restart", format!("{after:?}")))
 }
 
 /// A step may hide a candidacy, so an early vote counts only if it breaks another rule.

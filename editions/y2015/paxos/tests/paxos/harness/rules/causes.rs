@@ -126,7 +126,7 @@ pub(super) fn shared_number(seq: u64, first: &Vote, second: &Vote) -> Broken {
              value with the number of a different proposal (rule 15)",
         );
     }
-    broken.with_step("earlier", &first.step, &format!("accepts {:?}", first.value))
+    broken.with_step(&first.step, &format!("accepts {:?}", first.value))
 }
 
 /// Returns whether a vote may combine a new number with the acceptor's old value, or a new value
@@ -179,7 +179,7 @@ pub(super) fn overruled_value(
             None => "nothing".to_owned(),
         };
         let text = format!("promises {:?}, and has accepted {state}", later.number);
-        broken = broken.with_step("promise", step, &text);
+        broken = broken.with_step(step, &text);
     }
     if promises.len() < servers.majority() {
         let text = format!("the views show no majority of promises for {:?}", later.number);
