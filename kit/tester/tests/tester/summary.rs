@@ -141,14 +141,14 @@ fn querying_the_leader_logs_nothing() {
 }
 
 #[test]
-fn summary_fits_a_terminal_and_locates_each_change() {
+fn summary_fits_a_terminal_and_locates_the_changes() {
     let report = report!(misses_a_write);
     let line = include_str!("summary.rs").lines().position(|it| it.contains("push_str(value)"));
-    let site = format!("\"firstsecond\" (summary.rs:{})", line.unwrap() + 1);
+    let site = format!("= \"first\" (summary.rs:{})", line.unwrap() + 1);
     assert_lines(&report, &[&site]);
     let lines = report.lines().skip_while(|line| !line.contains("the history of"));
     for line in lines.take_while(|line| line.starts_with(' ') && !line.contains("hint: ")) {
-        assert!(line.chars().count() <= 100, "{report}");
+        assert!(line.chars().count() <= 80, "{report}");
     }
 }
 
@@ -219,7 +219,10 @@ fn unobserved_change_is_blamed_on_enclosing_lock() {
     }
     let report = report!(body);
     let line = include_str!("summary.rs").lines().position(|it| it.contains("let mut own"));
-    assert_lines(&report, &[&format!("summary.rs:{}", line.unwrap() + 1), "first 0 → 1"]);
+    assert_lines(
+        &report,
+        &[&format!("first 0 → 1, second 1 → 2 (summary.rs:{})", line.unwrap() + 1)],
+    );
 }
 
 #[test]
@@ -400,6 +403,8 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
     let after_bundle = report.lines().skip_while(|line| !line.starts_with("bundle ")).nth(1);
     assert!(after_bundle.unwrap().contains("timeline.html"), "{report}");
     let lost = report.lines().find(|line| line.contains("(request lost)")).unwrap().trim();
+    // A search has a wider column for the time.
+    let lost = &lost.replacen(' ', "   ", 1);
     let found = run("LAB_GREP", r#""second"] ->"#).unwrap();
     assert_lines(&found, &["2 matches", "⇒ ()", lost]);
     let write = found.lines().find(|line| line.contains(r#"| S0: data["k"] "first" →"#)).unwrap();
