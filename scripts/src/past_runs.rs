@@ -29,7 +29,7 @@ pub(crate) struct TestHistory {
     pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
     pub(crate) rpcs: f64,
-    /// The first failure.
+    /// The latest failure with a report, which the student has just read, or else the first one.
     pub(crate) failure: Option<Failure>,
     pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.
@@ -167,7 +167,11 @@ impl TestHistory {
         let share = batch.runs as f64 / self.runs as f64;
         self.virtual_s += (batch.virtual_s.mean - self.virtual_s) * share;
         self.rpcs += (batch.rpcs.mean - self.rpcs) * share;
-        self.failure = self.failure.take().or_else(|| batch.failures.first().cloned());
+        if let Some(failure) = batch.failures.first()
+            && (self.failure.is_none() || failure.finding().diagnosis.is_some())
+        {
+            self.failure = Some(failure.clone());
+        }
     }
 }
 
