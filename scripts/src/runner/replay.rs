@@ -68,6 +68,10 @@ impl CommandBuilder {
     /// Returns the details of a failed run, with its commands.
     pub(crate) fn failure_record(&self, test: &Test, run: Run) -> FailureRecord {
         let mut replay = self.for_run(test, run.seed);
+        replay.ends_process = run.failure.as_ref().is_some_and(|failure| {
+            use record::FailureKind::{Crashed, Stuck, TimedOut};
+            matches!(failure.finding.kind, Crashed | Stuck | TimedOut)
+        });
         let mut explain = None;
         if let Some(metrics) = &run.metrics
             && metrics.is_simulation()

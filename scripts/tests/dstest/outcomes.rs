@@ -25,7 +25,7 @@ fn failures_are_grouped_and_replayed() {
     let mut shell = Command::new("sh");
     shell.args(["-c", line]).env("CARGO_TARGET_DIR", fake_lab_target());
     let again = shell.output().unwrap();
-    let text = String::from_utf8_lossy(&again.stderr);
+    let text = String::from_utf8_lossy(&again.stdout);
     assert!(!again.status.success() && text.contains("server 17 is lost"), "{line}\n{text}");
 }
 

@@ -60,7 +60,7 @@ static ROOT: LazyLock<PathBuf> = LazyLock::new(|| {
 fn command(program: &str, bug: &str) -> Command {
     let mut command = Command::new(program);
     command.current_dir(&*ROOT).env("SPLIT", bug).env("SCRIPTS_WORKSPACE", &*ROOT);
-    command.env("CARGO_TARGET_DIR", ROOT.join("target"));
+    command.env("CARGO_TARGET_DIR", ROOT.join("target")).env("COLUMNS", "1000");
     command
 }
 

@@ -10,12 +10,18 @@ use crate::report::{diagnosis, search};
 /// The rows of a small terminal, without Cargo's error line and the shell's prompt.
 const SCREEN_ROWS: usize = 24 - 2;
 
+/// A stuck thread aborts the process, and Cargo describes this in further rows.
+const ABORT_ROWS: usize = 6;
+
 /// Ends the report in `text`. Only the report to read first repeats its verdict and names tools.
 pub(super) fn write(text: &mut Layout, outcome: &Outcome, failure: &Failure, is_first: bool) {
     let config = &outcome.options.config;
     let label = match config.clock {
         Clock::Virtual if outcome.finding.needs_linux => {
             &format!("seed {:#x}; this test replays only on Linux:", config.seed)
+        }
+        Clock::Virtual if is_first && outcome.web_command().is_some() => {
+            &format!("seed {:#x}; to run it again, or to watch it:", config.seed)
         }
         Clock::Virtual => &format!("seed {:#x}; to run it again:", config.seed),
         Clock::Real => "a real-time run cannot be repeated exactly; to try again:",
@@ -25,7 +31,8 @@ pub(super) fn write(text: &mut Layout, outcome: &Outcome, failure: &Failure, is_
     footer.command(&outcome.replay_command());
     if is_first {
         write_tools(&mut footer, outcome);
-        if text.rows() + footer.rows() > SCREEN_ROWS {
+        let abort_rows = if outcome.finding.kind == FailureKind::Stuck { ABORT_ROWS } else { 0 };
+        if text.rows() + footer.rows() + abort_rows > SCREEN_ROWS {
             let headline = diagnosis::diagnose(outcome, failure).headline();
             text.line(Style::Strong, &format!("failed: {headline}"));
         }

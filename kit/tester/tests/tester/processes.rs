@@ -159,7 +159,7 @@ fn a_process_that_ends_by_itself_fails_the_test() {
     let (words, here) = ("the last lines of S1:\n      my last words\n", "tester/processes.rs:");
     for (how, texts) in [
         ("exit", ["the process of S1 has ended by itself (exit status: 0)", words, "INFO S1 is"]),
-        ("panic", [" s\n    a broken invariant\n", here, " LAB_SERVERS=processes "]),
+        ("panic", [")\n    a broken invariant\n", here, " LAB_SERVERS=processes "]),
         ("todo", ["TODO processes::", ": 2A: vote (", here]),
     ] {
         let child = with_processes().env("HOW", how).env("VERBOSE", "1");

@@ -53,7 +53,9 @@ const EXPECTED_REPORT: &str = "\n    rule 7 is broken: Reduce task N writes `mr-
 fn failures_in_child_processes_share_a_report() {
     let stderr = run_both_jobs("wrong");
     assert_eq!(stderr.matches(EXPECTED_REPORT).count(), 1, "{stderr}");
-    assert!(stderr.contains("safety in job_") && stderr.contains(" (2 tests)"), "{stderr}");
+    for heading in ["job_one, seed ", "job_two, seed ", "job_one at "] {
+        assert!(stderr.contains(&format!("--- FAIL: programs::{heading}")), "{stderr}");
+    }
 }
 
 #[test]
