@@ -24,7 +24,7 @@ pub(crate) fn add(story: &mut Story, run: &Run, chosen: &[usize], evidence: &Evi
         let server = run.steps.servers.get(&id).filter(|_| servers.len() < MAX_STATES);
         servers.extend(server.and_then(|server| Some((id, (server, server.state.as_ref()?)))));
     }
-    let mut fields = Fields::new(None, evidence.index);
+    let mut fields = Fields::new(None, evidence.index, &evidence.values);
     for (&id, (server, state)) in &servers {
         if server.is_down {
             fields.mark(id, "down", server.read_at);

@@ -40,7 +40,7 @@ pub fn parse_server_line(line: &str) -> Option<(u64, Pairs<'_>, &str)> {
 
 /// Formats lines of `servers.txt` as a table. A text without such lines stays as it is.
 pub fn server_table(heading: &str, text: &str, finding: &record::Finding) -> String {
-    let mut fields = Fields::new(finding.shard, finding.index);
+    let mut fields = Fields::new(finding.shard, finding.index, finding.key.as_slice());
     for (server, tester_fields, description) in text.lines().filter_map(parse_server_line) {
         for (key, value) in tester_fields {
             fields.add(server, if key == "snapshot" { "saved snapshot" } else { key }, value);

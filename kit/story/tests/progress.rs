@@ -250,7 +250,7 @@ fn hung_handler_report(reply: &str) -> Vec<String> {
 #[test]
 fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
     let expected = [
-        "test's get(k) has been pending since 0.00 s",
+        "test has been waiting since 0.00 s: get(k)",
         "  - S2 has not answered its Get at a.rs:9, sent at 0.00 s",
         "  - its handler polls at a.rs:50, 10 times since 1.00 s",
         "calls in the 10.00 s since 0.00 s:",
@@ -430,7 +430,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
     run.add(0, None, 0, What::Shard { shard: 8 });
     let lines = run.lines();
     let expected = [
-        "test's get(k) in shard 8 has been pending since 2.00 s",
+        "test has been waiting since 2.00 s: get(k) in shard 8",
         "last changes: S0 config.num 2 → 3 at 1.00 s; S1 config.num 3 → 2 at 2.00 s",
         "calls and changes that seem to concern shard 8 (all may be correct):",
         "  - S0 at 2.00 s: Push shards=[8, 9] ⇒ false from S1 (a.rs:7)",
@@ -583,7 +583,7 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
     }
     run.state(0, 40, &state(2, "going"));
     let expected = [
-        "test's get(k) in shard 1 has been pending since 0.00 s",
+        "test has been waiting since 0.00 s: get(k) in shard 1",
         "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
         "calls and changes that seem to concern shard 1 (all may be correct):",

@@ -30,7 +30,7 @@ impl WaitReporter<'_> {
         let (since, client) = (fmt_secs(operation.since), &operation.client);
         let shard = operation.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
         let mut lines = vec![format!(
-            "{client}'s {}{shard} has been pending since {since}{more}",
+            "{client} has been waiting since {since}: {}{shard}{more}",
             operation.name()
         )];
         let mut polls = operation.polling_sites(false, self.end);

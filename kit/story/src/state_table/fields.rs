@@ -22,15 +22,18 @@ const STRING_END_CHARS: usize = 10;
 #[derive(Default)]
 pub(crate) struct Fields {
     shard: Option<u64>,
-    index: Option<u64>,
+    /// The entries of maps that the failure concerns, such as `[4]` or `["k"]`.
+    entries: Vec<String>,
     all: Vec<Field>,
     ids: Ids,
 }
 
 impl Fields {
-    /// The shard and the index of the failure get their own fields, such as `instances[4].decided`.
-    pub(crate) fn new(shard: Option<u64>, index: Option<u64>) -> Self {
-        Fields { shard, index, ..Fields::default() }
+    /// The shard, index and keys of the failure get their own fields, as in `instances[4].decided`.
+    pub(crate) fn new(shard: Option<u64>, index: Option<u64>, keys: &[String]) -> Self {
+        let mut entries = Vec::from_iter(index.map(|index| format!("[{index}]")));
+        entries.extend(keys.iter().map(|key| format!("[{key:?}]")));
+        Fields { shard, entries, ..Fields::default() }
     }
 
     /// Marks a server whose state is not current. `status` says why, and may be empty.
@@ -56,8 +59,10 @@ impl Fields {
             {
                 return;
             }
-        } else if let Some(key) = self.index.filter(|_| is_map).map(|index| format!("[{index}]"))
-            && let Some((_, item)) = description::children(&value).iter().find(|it| it.0 == key)
+        } else if is_map
+            && !self.entries.is_empty()
+            && let Some((key, item)) =
+                description::children(&value).iter().find(|it| self.entries.contains(&it.0))
         {
             let mut parts = description::children(item);
             if parts.first().is_none_or(|(path, _)| !path.starts_with('.')) {

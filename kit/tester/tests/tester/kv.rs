@@ -470,6 +470,6 @@ fn each_part_of_a_test_prints_its_lines() {
 fn large_data_clients_wait_for_the_first_write() {
     let body = |ctx: &Context| harness(ctx, Fault::Hangs).check_sizes(Crashes::Restart);
     let Some(output) = ChildTest::new().run(|| test("Test: sizes", body)) else { return };
-    output.assert_contains(&["client 0: ", "longer than 280 seconds"]);
+    output.assert_contains(&["client 0 has been waiting", "longer than 280 seconds"]);
     assert!(!output.stderr.contains("more pending"), "{}", output.stderr);
 }

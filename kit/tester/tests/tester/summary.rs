@@ -47,6 +47,10 @@ impl Store {
         let data = self.data.try_lock().map(|data| format!("data={:?}", *data));
         data.unwrap_or_default()
     }
+
+    fn describe_peer(&self) -> String {
+        "min=4".to_owned()
+    }
 }
 
 tester::node! {
@@ -182,6 +186,17 @@ fn the_last_state_of_a_locked_server_has_its_own_time() {
     assert_lines(&report!(body), &["S2: last read at 1.000 s, count="]);
 }
 
+#[test]
+fn only_a_locked_server_shows_its_peer() {
+    fn body(ctx: &Context) {
+        let (cluster, _ends) = start_cluster(ctx);
+        std::mem::forget(cluster.node(1).unwrap().0.data.lock());
+        sleep(ms(2000));
+        tester::fail!(NoProgress, "no reply");
+    }
+    assert_lines(&report!(body), &["(status) ", "peer of a locked server, S1: min=4"]);
+}
+
 /// S2 changes `first` while its description is locked: by another thread, or by the writer itself.
 fn writes_while_locked(ctx: &Context, is_own_lock: bool) {
     let _cluster = start_cluster(ctx);
@@ -247,7 +262,7 @@ fn summary_shows_the_rpc_that_panicked() {
     let steps = [
         r#"Forward ["k", "short"]"#,
         r#"test → S1 Cut "k" (its handler panics)"#,
-        r#"(before the step that panics) data="#,
+        r#"before its panic"#,
     ];
     assert_lines(&report!(panics_in_std), &steps);
 }
@@ -264,7 +279,11 @@ fn never_returns(ctx: &Context) {
 
 #[test]
 fn timeout_summary_shows_the_wait_and_its_replies() {
-    let steps = ["test: waits for a value", "5× test → S1 Get", r#""k" ⇒ 5× None"#];
+    let steps = [
+        "test has been waiting since 0.12 s: waits for a value",
+        "5× test → S1 Get",
+        r#""k" ⇒ 5× None"#,
+    ];
     assert_lines(&report!(never_returns), &steps);
 }
 
@@ -436,9 +455,9 @@ fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
         }
     }
     let stuck = report!(body, "WAIT" => "70000");
-    assert_lines(&stuck, &["test's get(k) has been pending since 70.00 s", "time limit"]);
-    assert_eq!(stuck.matches("pending since").count(), 1, "{stuck}");
-    assert_lines(&report!(body, "WAIT" => "700"), &["time limit", "pending since"]);
+    assert_lines(&stuck, &["test has been waiting since 70.00 s: get(k)", "time limit"]);
+    assert_eq!(stuck.matches("waiting since").count(), 1, "{stuck}");
+    assert_lines(&report!(body, "WAIT" => "700"), &["time limit", "waiting since"]);
 }
 
 fn interrupts_a_save_of_the_second_service(ctx: &Context) {
