@@ -93,6 +93,7 @@ mod tests {
         };
         assert_eq!(text(&[0, 0, 0, 0, 1, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"257"}"#);
         assert_eq!(text(&[7, 1, 0, 0, 0, 0, 0, 0]), r#"{"term":3,"command":"263"}"#);
+        assert_eq!(text(b"\x01\0\0\0\x01\0\0\0\0\0\0\0x"), r#"{"term":3,"command":"x"}"#);
         let binary = text(b"\0\0Put\x01\0x \"1\"\0");
         assert!(binary.contains("\"<13 bytes #") && binary.ends_with(">·Put·x ·1\"}"), "{binary}");
     }

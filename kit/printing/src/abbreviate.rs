@@ -74,11 +74,16 @@ pub fn with_hashed_middle(text: &str, kept: usize) -> String {
     short
 }
 
-/// Converts bytes to text. Text stays text. Eight bytes become a number, even after the tag of an
-/// enum's first variant, as in the commands of Raft's tests. Anything else becomes its length and
-/// hash, and then its printable parts for a search: `<24 bytes #a3f1c2>·key·value`.
+/// Converts bytes to text. Text stays text, and eight bytes become a number, also as the commands
+/// of Raft's tests encode them. Anything else becomes its length and hash, and then its printable
+/// parts for a search: `<24 bytes #a3f1c2>·key·value`.
 pub fn readable(bytes: &[u8]) -> String {
-    if let Ok(text) = str::from_utf8(bytes)
+    // Such a command is an enum: variant 0 has a number, and variant 1 a length and a string.
+    let string = match bytes.strip_prefix(&[1, 0, 0, 0]).and_then(<[u8]>::split_first_chunk) {
+        Some((length, rest @ [_, ..])) if u64::from_le_bytes(*length) == rest.len() as u64 => rest,
+        _ => bytes,
+    };
+    if let Ok(text) = str::from_utf8(string)
         && !text.contains(|c: char| c.is_control() && !c.is_ascii_whitespace())
     {
         let dotted = text.replace(|c: char| c.is_control() || c == '"' || c == '\\', "·");
