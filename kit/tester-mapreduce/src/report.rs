@@ -197,7 +197,7 @@ impl<'a> ReportView<'a> {
         };
         let finished = tasks.maps().filter(is_finished).count();
         let mut line = format!(
-            "from {:.3} to the error, the job finished {finished} of {} map tasks",
+            "from {:.3} to the error, the job finished {finished} of {} maps",
             tasks.journal.begin,
             tasks.maps().count()
         );
@@ -205,7 +205,7 @@ impl<'a> ReportView<'a> {
             let (empty, seen): (Vec<_>, Vec<_>) =
                 tasks.reduces().partition(|task| tasks.keys(*task).is_empty());
             let finished = seen.iter().copied().filter(is_finished).count();
-            line += &format!(" and {finished} of {} reduce tasks", seen.len());
+            line += &format!(" and {finished} of {} reduces", seen.len());
             if !empty.is_empty() {
                 let others = counted(empty.len(), "other reduce task");
                 line += &format!(" (Map emitted no key for {others})");
@@ -413,10 +413,7 @@ impl<'a> ReportView<'a> {
             let plural = if numbers.len() == 1 { "" } else { "s" };
             actors += &format!("; worker{plural} {} {ending}", ranges(&numbers));
         }
-        [
-            format!("final outputs: {outputs}; `done` returned false {times}{then}"),
-            format!("  {actors}"),
-        ]
+        [format!("final outputs: {outputs}; `done`: false {times}{then}"), format!("  {actors}")]
     }
 }
 

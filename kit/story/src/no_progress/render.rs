@@ -263,7 +263,11 @@ fn format_exchange(link: &Link) -> String {
     let mut outcomes = Vec::new();
     let mut pending = link.requests.count.saturating_sub(link.failed);
     for replies in &link.replies {
-        outcomes.push(format!("{}× {}", replies.count, replies.fields.join(", ")));
+        // After "the last 19:", a count of all 21 calls would confuse.
+        let is_implied =
+            replies.count == link.requests.count && (3..replies.count).contains(&link.equal);
+        let count = if is_implied { String::new() } else { format!("{}× ", replies.count) };
+        outcomes.push(count + &replies.fields.join(", "));
         pending = pending.saturating_sub(replies.count);
     }
     for (count, outcome) in [(link.failed, "no reply"), (pending, "still waiting")] {

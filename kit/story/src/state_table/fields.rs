@@ -60,6 +60,7 @@ impl Fields {
                 return;
             }
         } else if is_map
+            && value.len() > MAX_VALUE_LEN
             && !self.entries.is_empty()
             && let Some((key, item)) =
                 description::children(&value).iter().find(|it| self.entries.contains(&it.0))
