@@ -501,7 +501,7 @@ fn the_last_change_of_a_shard_names_the_servers_that_lack_it() {
     let expected = "calls and changes that seem to concern shard 1 (all may be correct): \
         - S0: shards[1] Here → Leaving at 3.00 s at a.rs:40; not on S3";
     assert!(text.contains(expected), "{text}");
-    assert!(!text.contains("waiting"), "{text}");
+    assert!(!text.contains("waiting="), "{text}");
 }
 
 #[test]

@@ -131,6 +131,7 @@ fn a_state_has_only_the_fields_that_change() {
     assert_eq!(changes(2), &json!([["view.primary", "3"]]));
     assert_eq!(changes(3), &json!([["term", "2"], ["vote", null]]));
     let log = changes(4)[0][1].as_str().unwrap();
+    let (log, _hash) = log.split_once(" #").expect("a shortened value has a hash");
     assert!(log.len() < 120 && log.starts_with("[0, 1,") && log.ends_with("998, 999]"), "{log}");
 }
 
