@@ -1,5 +1,7 @@
 //! Formats dstest's final report: the table of results, a summary, and the failures by kind.
 
+use std::io::IsTerminal;
+
 use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use indicatif::HumanCount;
 use printing::{escaped, escaped_name};
@@ -207,8 +209,12 @@ fn describe_group(results: &Results, group: &FailureGroup, colours: Colours) -> 
         results.display_name(tally),
         failed.replay
     );
+    let mut headline = format!("{}x {}", group.count, escaped(&failed.headline()));
+    if std::io::stdout().is_terminal() {
+        headline = printing::wrap(&headline, printing::columns());
+    }
     let mut lines = vec![
-        colours.red(&escaped(&format!("{}x {}", group.count, failed.headline()))),
+        colours.red(headline.trim_end()),
         escaped(&format!("in {}", tests.join(", "))).into_owned(),
         escaped(&first).into_owned(),
     ];
