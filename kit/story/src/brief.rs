@@ -113,6 +113,8 @@ impl<'a> Briefs<'a> {
             lines.push(
                 if rank < MAIN_STEPS
                     || named.steps.contains(&index)
+// A tuple is one field, which would shrink to its length.
+|| step.text.starts_with('[')
                     || self.evidence.shown_in_full.contains(&index)
                 {
                     self.fit_event(index, &event, 2)

@@ -75,14 +75,19 @@ impl Named {
         let exact = self.breach.as_ref().map(|(step, _)| *step);
         // Of two steps that contradict each other, the cited one may be the wrong one.
         self.marked = exact.filter(|_| !breach.is_symptom || breach.related.is_empty());
-        self.is_complete = !breach.related.is_empty() || !breach.diverged && breach.index.is_none();
-        for &(server, time) in &breach.related {
-            self.steps.extend(evidence::step_at(run, server, time));
+        self.is_complete =
+            !breach.diverged && (!breach.related.is_empty() || breach.index.is_none());
+        for cited in breach.related.iter().filter_map(|it| evidence::step_at(run, it.0, it.1)) {
+            if breach.diverged {
+                self.steps.extend(key_history::recovery_steps(run, cited, 0));
+            } else {
+                self.steps.push(cited);
+            }
         }
         let Some(wrong) = exact.or(evidence::step_at(run, id, breach.nanos)) else { return };
         self.steps.insert(0, wrong);
         self.steps.extend(last_restart(run, id).filter(|&restart| restart > wrong));
-        if !breach.related.is_empty() {
+        if !breach.related.is_empty() && !breach.diverged {
             return;
         }
         if breach.diverged {

@@ -41,7 +41,14 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
     for name in names {
         let values = calls.iter().map(|(.., arguments)| arguments.iter().find(|it| it.0 == name));
         let values = Vec::from_iter(values.map(|it| it.map_or("", |(_, value)| value)));
-        if !(crate::heuristics::mentions_clerk(name) && identifies(&values, &callers)) {
+        // A forwarded call names its client only by the id.
+        let is_forwarded = |&it: &usize| {
+            !run[it].is_client_call()
+                && values.iter().any(|id| run[it].text.contains(&format!("{name}={id}")))
+        };
+        if shown.iter().any(is_forwarded)
+            || !(crate::heuristics::mentions_clerk(name) && identifies(&values, &callers))
+        {
             let column = [name.to_owned()].into_iter().chain(shorten_apart(&values, &short));
             cells.iter_mut().zip(column).for_each(|(row, cell)| row.push(cell));
         }

@@ -16,6 +16,8 @@ pub(super) struct Transfers {
     /// First the calls around the one that has lost the key, or else those around the write and
     /// the latest ones.
     pub(super) steps: Vec<usize>,
+    /// Whether a call has lost the key or the write.
+    pub(super) has_loss: bool,
     /// The omitted calls: rejections, and calls whose reply a later one superseded.
     pub(super) rejected: Vec<usize>,
     /// Whether a call has the key, if its method carries data.
@@ -61,6 +63,7 @@ pub(super) fn find(
         write,
         written,
     );
+    transfers.has_loss = lost.is_some();
     transfers.annotate_reordering(run, groups, lost);
     let after_write =
         written.map(|written| transfers.steps.partition_point(|&call| call < written));

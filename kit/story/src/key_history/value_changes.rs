@@ -10,6 +10,9 @@ use crate::steps::Kind;
 /// How many of the last changes on the server that has answered count as recent.
 const RECENT_CHANGES: usize = 3;
 
+/// The transfer that has lost the key, and its two neighbours.
+const TRANSFERS_AROUND_LOSS: usize = 3;
+
 impl KeyHistory<'_> {
     /// `ranked` has the other steps that the report may show.
     pub(super) fn named_steps(&self, ranked: &[usize]) -> Named {
@@ -23,6 +26,10 @@ impl KeyHistory<'_> {
             named.steps.clone_from(&self.write_calls);
         }
         named.steps.extend(self.value_changes());
+        named.steps.extend(self.transfer_between_copies());
+        if self.transfers.has_loss {
+            named.steps.extend(self.transfers.steps.iter().take(TRANSFERS_AROUND_LOSS));
+        }
         for &step in ranked.iter().chain(&named.steps) {
             for (_, change, _) in &run[step].changes {
                 // `leaving[9]` concerns shard 9, but `shards[9].values["11"]` not the key "1".
@@ -39,6 +46,13 @@ impl KeyHistory<'_> {
         named
     }
 
+    /// If two groups have accepted one write, a transfer should have told the second of it.
+    fn transfer_between_copies(&self) -> Option<usize> {
+        let calls = self.ops.accepted_calls(self.suspect_writes.first()?);
+        let between = self.transfers.remarks.range(calls.first()?..calls.last()?);
+        between.map(|(&call, _)| call).next_back()
+    }
+
     /// Returns the recent changes of the key on the server that has answered, and the last one there
     /// that has removed a suspect write. Adds the last change by another server's call, anywhere.
     fn value_changes(&self) -> Vec<usize> {
@@ -50,7 +64,10 @@ impl KeyHistory<'_> {
         let (mut recent, mut loss, mut transfer) = (Vec::new(), None, None);
         for &index in run.distinct_steps.iter().rev().take_while(|&&it| it >= run.service_start) {
             let step = &run[index];
-            let changes = step.changes.iter().filter(|_| step.t <= read.answered_at);
+            // The whole description changes if a server says only that it is locked.
+            let is_known = |it: &Change| it.path != "state" || it.is_of_items;
+            let changes =
+                step.changes.iter().filter(|it| step.t <= read.answered_at && is_known(&it.1));
             for (server, change, _) in changes.filter(|it| target.is_changed_by(&it.1)) {
                 if step.kind == Kind::Arrival && !step.is_client_call() {
                     transfer.get_or_insert(index);

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Debug, Write};
+use std::sync::Arc;
 
 use record::debug::canonical;
 use record::description::Change;
@@ -135,8 +136,14 @@ fn replicas_agree(
     let Some([theirs, ours]) = difference(earlier, state) else { return Ok(()) };
     let (id, seconds) = (first.origin.server_id, first.origin.time.as_secs_f64());
     let other = if first.server == step.server { "it".to_owned() } else { format!("S{id}") };
+    // The other replica may have lost the item, for example in a snapshot.
+    let has_advanced = !matches!(step.before(), Some(Some((before, _))) if before == index);
+    let doubts_other = first.server != step.server
+        && has_advanced
+        && changed_fields(earlier, state).first().is_some_and(|it| it.old.is_empty());
+    let own = if doubts_other { format!("S{}", step.origin.server_id) } else { "it".to_owned() };
     let mut text = format!(
-        "at index {index} it has {ours}, but {other} had {theirs} at this index, at {seconds:.3} s"
+        "at index {index} {own} has {ours}, but {other} had {theirs} at this index, at {seconds:.3} s"
     );
     let mut earlier = history.range(..index).rev().filter(|_| first.server != step.server);
     match earlier.find(|(_, (_, all))| all.contains(&first.server) && all.contains(&step.server)) {
@@ -146,13 +153,11 @@ fn replicas_agree(
         Some((equal, _)) => text += &format!("; they were last seen equal at index {equal}"),
         None => {}
     }
-    let mut broken = step.broke_in(text, |view| match view {
-        Some((index, state)) => format!("index {index}: {state}"),
-        None => "(not read)".to_owned(),
-    });
+    let mut broken = step.broke_in(text, |_| String::new());
+    broken.0.related.push(Arc::clone(&first.origin));
     broken.0.alternative = Some(likely_cause(*index, first, step));
     broken.0.is_divergence = true;
-    Err(broken)
+    Err(if doubts_other { broken.without_culprit() } else { broken })
 }
 
 /// Returns why two steps may differ at `index`. The views cannot prove that a step installs a

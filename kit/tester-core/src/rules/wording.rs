@@ -76,9 +76,7 @@ pub(crate) struct StepDetails {
 }
 
 impl StepDetails {
-    pub(super) fn new(
-        Violation { blame, origin, before, after, is_divergence, .. }: &Violation,
-    ) -> Self {
+    pub(super) fn new(Violation { blame, origin, before, after, .. }: &Violation) -> Self {
         let id = origin.server_id;
         let mut step = match origin.lock_site.map(location) {
             Some(call) if *blame == Blame::Request => format!("S{id} makes the call at {call}"),
@@ -89,8 +87,7 @@ impl StepDetails {
             step += &format!("; the message is {}", short(&reformat_json(message)));
         }
         let view_changes = match before {
-            // The headline has the field in which replicas differ.
-            _ if *is_divergence || after.is_empty() => Vec::new(),
+            _ if after.is_empty() => Vec::new(),
             Some(before) => story::state_changes(before, after),
             None => vec![after.clone()],
         };
