@@ -125,7 +125,8 @@ impl<'a> Briefs<'a> {
         }
         let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| &it.1);
         let mut place_at = 1;
-        let is_main = rank < MAIN_STEPS || step.kind == Kind::Restart;
+        // If the final states add nothing, the fields that matter are known.
+        let is_main = !named.hides_states && (rank < MAIN_STEPS || step.kind == Kind::Restart);
         let mut height = if place.is_some() { 3 } else { 1 + usize::from(is_main) };
         for (site, changes) in self.changes(step) {
             if self.evidence.key_info.is_some() {

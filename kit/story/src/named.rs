@@ -45,7 +45,10 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
     }
     named.is_complete &= !named.steps.is_empty();
     if named.is_complete {
-        named.steps.extend(evidence::last_stall(run));
+        // A stall elsewhere only delays a message, which excuses no server.
+        let accused = finding.breach.as_ref().filter(|it| !it.is_symptom).map(|it| it.server);
+        let matters = |&it: &usize| accused.is_none() || run[it].party.server() == accused;
+        named.steps.extend(evidence::last_stall(run).filter(matters));
         for step in named.steps.clone() {
             named.steps.extend(run[step].context_steps.iter().map(|&it| run.representative(it)));
         }

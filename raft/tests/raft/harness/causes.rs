@@ -10,11 +10,12 @@ pub(super) fn possible<'a>(causes: impl IntoIterator<Item = &'a str>) -> String 
 }
 
 /// Returns the possible causes of two leaders in one term.
-pub(super) fn of_two_leaders() -> String {
-    possible([
+pub(super) fn of_two_leaders(has_start: bool) -> String {
+    let causes = [
         "a server votes twice: it clears its vote, or loses it in a restart",
         "a candidate counts an old or a repeated vote, or needs no majority",
         "a leader stores a later term, but does not become a follower",
-        "`start` accepts a command although its server does not lead",
-    ])
+    ];
+    let start = "`start` accepts a command although its server does not lead";
+    possible(causes.into_iter().chain(has_start.then_some(start)))
 }
