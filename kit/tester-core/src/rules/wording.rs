@@ -72,6 +72,7 @@ fn observation(Violation { text, blame, origin, .. }: &Violation) -> String {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct StepDetails {
     origin: Option<String>,
+    seconds: f64,
     view_changes: Vec<String>,
 }
 
@@ -91,7 +92,11 @@ impl StepDetails {
             Some(before) => story::state_changes(before, after),
             None => vec![after.clone()],
         };
-        StepDetails { origin: Some(origin.describe(&step)), view_changes }
+        StepDetails {
+            origin: Some(origin.describe(&step)),
+            seconds: origin.time.as_secs_f64(),
+            view_changes,
+        }
     }
 
     /// Returns what a trace summary lacks. If that has the step, `shown_changes` counts its changes.
@@ -99,7 +104,7 @@ impl StepDetails {
         let mut lines = Vec::from_iter(self.origin.clone().filter(|_| shown_changes.is_none()));
         if self.view_changes.len() > shown_changes.unwrap_or(0) {
             let changes = Vec::from_iter(self.view_changes.iter().map(|it| short(it)));
-            lines.push(format!("its view in that step: {}", changes.join(", ")));
+            lines.push(format!("its view at {:.3} s: {}", self.seconds, changes.join(", ")));
         }
         lines
     }

@@ -87,7 +87,7 @@ fn a_broken_rule_fails_at_its_step_X() {
         "under the lock at kit/tester/tests/tester/rules.rs:20\n",
         "  > 2 0.0",
         "test → S1 Set 3\n",
-        "its view in that step: state 5 → 3\n",
+        " s: state 5 → 3\n",
     ]);
     assert!(!output.passed() && !output.stderr.contains("the symptom"), "{}", output.stderr);
 }
