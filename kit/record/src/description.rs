@@ -172,7 +172,7 @@ pub fn children(value: &str) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     match Value::parse(value) {
         Value::Struct(_, fields) => {
-            all.extend(fields.iter().map(|it| (format!(".{}", it.0), it.1)))
+            all.extend(fields.iter().map(|it| (format!(".{}", it.0), it.1)));
         }
         Value::Map(entries) => all.extend(entries.iter().map(|it| (format!("[{}]", it.0), it.1))),
         Value::List(name, items) => {

@@ -91,6 +91,6 @@ pub struct Field {
     pub name: String,
     /// The servers that have it, and their values. A long value is summarised.
     pub values: Vec<(u64, String)>,
-    /// The lines of the locks under which it has changed, the latest first. Only in older files.
+    /// The lines of the locks under which it has changed, the latest first.
     pub sites: Vec<String>,
 }

@@ -218,9 +218,8 @@ impl Progress {
         // Each job of a test has its own server, and is independent of the others.
         let is_shown = |id| is_in_groups || !self.faults.is_down(id);
         self.states.retain(|id| is_shown(id) && awaited.is_none_or(|it| it == id));
-        let mut fields = Fields::new(shard, self.finding.index, self.finding.key.as_slice());
-        self.states.add_to(&mut fields, &self.faults, self.end);
-        period.fields = fields.finish();
+        let fields = Fields::new(shard, self.finding.index, self.finding.key.as_slice());
+        period.fields = self.states.fields(fields, &self.faults, self.end);
         if is_in_groups {
             period.fields.retain(|field| {
                 let is_empty = field.values.iter().all(|(_, it)| it == "{}" || it == "[]");

@@ -32,9 +32,8 @@ pub fn plain_field(name: &str, text: &str) -> String {
 /// so that a key can be found in an encoded shard.
 pub(crate) fn hide_binary(mut text: &str, wanted: &[String]) -> String {
     let mut shown = String::new();
-    while payload_text::contains(text, " bytes #")
-        && let Some(at) = text.find('"')
-    {
+    let has_binary = payload_text::contains(text, " bytes #");
+    while has_binary && let Some(at) = text.find('"') {
         // The last string of a message may be cut off.
         let string = string_at(&text[at..]).unwrap_or(&text[at..]);
         shown += &text[..at];
@@ -45,7 +44,8 @@ pub(crate) fn hide_binary(mut text: &str, wanted: &[String]) -> String {
         };
         shown += label.trim_end_matches('>');
         let mut separator = " with";
-        for value in wanted.iter().filter(|it| !label.contains(*it) && mentions(string, it)) {
+        let parts = string.replacen(label, "", 1);
+        for value in wanted.iter().filter(|it| mentions(&parts, it)) {
             shown += &format!("{separator} \"{}\"", without_middle(value, SHORT_LIST_LEN / 2));
             separator = " and";
         }

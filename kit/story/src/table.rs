@@ -9,7 +9,8 @@ pub(crate) fn align(rows: &[Vec<String>]) -> Vec<String> {
         let start = if column == 0 { 0 } else { width(&lines) + 2 };
         for (line, row) in lines.iter_mut().zip(rows) {
             if let Some(cell) = row.get(column).filter(|cell| !cell.is_empty()) {
-                *line = format!("{line:start$}{}", escaped(cell));
+                *line += &" ".repeat(start - line.chars().count());
+                *line += &escaped(cell);
             }
         }
     }

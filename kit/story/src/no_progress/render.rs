@@ -238,10 +238,16 @@ fn link_remarks(link: &Link, end: u64) -> String {
     }
     text += &describe_similar(link);
     if (3..link.requests.count).contains(&link.equal) {
-        let end = if has_series(&link.requests) { " are equal" } else { ":" };
+        let has_one_outcome = link.replies.iter().any(|it| is_only_outcome(link, it));
+        let end = if has_one_outcome { ":" } else { " requests are equal" };
         text += &format!("; the last {}{end}", link.equal);
     }
     text
+}
+
+/// Returns whether a link shows one request, and all its calls have got the same reply.
+fn is_only_outcome(link: &Link, replies: &Messages) -> bool {
+    replies.count == link.requests.count && !has_series(&link.requests) && !has_series(replies)
 }
 
 fn describe_similar(link: &Link) -> String {
@@ -264,8 +270,7 @@ fn format_exchange(link: &Link) -> String {
     let mut pending = link.requests.count.saturating_sub(link.failed);
     for replies in &link.replies {
         // After "the last 19:", a count of all 21 calls would confuse.
-        let is_implied =
-            replies.count == link.requests.count && (3..replies.count).contains(&link.equal);
+        let is_implied = is_only_outcome(link, replies) && (3..replies.count).contains(&link.equal);
         let count = if is_implied { String::new() } else { format!("{}× ", replies.count) };
         outcomes.push(count + &replies.fields.join(", "));
         pending = pending.saturating_sub(replies.count);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use printing::without_middle;
 use record::description;
+use record::progress::Field;
 use record::step::Step;
 
 use super::MILLISECOND;
@@ -23,6 +24,8 @@ pub(super) struct States {
     servers: BTreeMap<u64, State>,
     /// The bytes of each server's saved state and snapshot.
     persisted_sizes: BTreeMap<u64, [u64; 2]>,
+    /// The lines that have changed each field, the latest first.
+    sites: BTreeMap<String, Vec<String>>,
 }
 
 impl States {
@@ -35,6 +38,12 @@ impl States {
         for (name, text) in description::fields(text) {
             if let Some((_, old)) = earlier.iter().find(|it| it.0 == name && it.1 != text) {
                 changes.push([name.clone(), old.clone(), text.to_owned()]);
+                if let Some(site) = step.site {
+                    let site = site.to_string();
+                    let sites = self.sites.entry(name.clone()).or_default();
+                    sites.retain(|known| *known != site);
+                    sites.insert(0, site);
+                }
             }
             state.values.push((name, text.to_owned()));
         }
@@ -76,8 +85,8 @@ impl States {
             .then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }
 
-    /// Adds all states to a table. Marks those that could not be read at the time `end`.
-    pub(super) fn add_to(&self, fields: &mut Fields, faults: &Faults, end: u64) {
+    /// Returns the fields of all states. Marks the states that could not be read at the time `end`.
+    pub(super) fn fields(&self, mut fields: Fields, faults: &Faults, end: u64) -> Vec<Field> {
         for (&id, state) in &self.servers {
             if faults.is_down(id) {
                 fields.mark(id, "down", state.read_at);
@@ -92,5 +101,11 @@ impl States {
             fields.add(id, "saved state", &format!("{state} bytes"));
             fields.add(id, "saved snapshot", &format!("{snapshot} bytes"));
         }
+        let mut fields = fields.finish();
+        for field in &mut fields {
+            let name = field.name.split('[').next().unwrap_or_default();
+            field.sites = self.sites.get(name).cloned().unwrap_or_default();
+        }
+        fields
     }
 }

@@ -43,10 +43,7 @@ impl Fields {
     }
 
     pub(crate) fn add(&mut self, server: u64, name: &str, value: &str) {
-        // The names of a configuration's servers are long, and the report has a line for them.
-        let has_names =
-            name.contains('.') && heuristics::mentions_groups(heuristics::leaf_name(name));
-        if has_names || heuristics::is_own_id(name) {
+        if heuristics::is_own_id(name) {
             return;
         }
         let value = hide_binary(&plain_among(name, value, &mut self.ids), &[]);
@@ -69,6 +66,7 @@ impl Fields {
             if parts.first().is_none_or(|(path, _)| !path.starts_with('.')) {
                 parts = vec![(String::new(), item)];
             }
+            let key = printing::with_hashed_middle(key, MAX_VALUE_LEN / 2);
             for (path, part) in parts {
                 self.push(server, &format!("{name}{key}{path}"), part);
             }
@@ -99,8 +97,17 @@ impl Fields {
                 *value = text;
             }
         }
+        self.all.retain(|field| !is_common_server_list(field));
         self.all
     }
+}
+
+/// The names of a configuration's servers are long, and the report has a line for them. So they
+/// matter only if the servers disagree.
+fn is_common_server_list(Field { name, values, .. }: &Field) -> bool {
+    name.contains('.')
+        && heuristics::mentions_groups(heuristics::leaf_name(name))
+        && values.iter().all(|(_, value)| *value == values[0].1)
 }
 
 /// If a field has an item for the shard, returns the name and the value of this item.

@@ -114,7 +114,7 @@ pub(super) fn shorten(fields: Vec<(String, &str)>) -> Vec<(String, String)> {
     let mut shortened = Vec::new();
     for (name, value) in fields {
         let value = story::plain_field(&name, value);
-        shortened.push((name, printing::without_middle(&value, HEAD_TAIL_CHARS)));
+        shortened.push((name, printing::with_hashed_middle(&value, HEAD_TAIL_CHARS)));
     }
     shortened
 }

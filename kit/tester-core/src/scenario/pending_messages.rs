@@ -89,7 +89,7 @@ impl fmt::Display for Envelope {
             f,
             "{}: {}",
             self.numbered_label(),
-            printing::without_middle(&content, HEAD_TAIL_CHARS)
+            printing::with_hashed_middle(&content, HEAD_TAIL_CHARS)
         )
     }
 }

@@ -10,7 +10,7 @@ use crate::tasks::{Task, Tasks};
 const QUOTED_END_CHARS: usize = 30;
 
 fn quoted(text: &str) -> String {
-    printing::without_middle(&format!("{text:?}"), QUOTED_END_CHARS)
+    printing::with_hashed_middle(&format!("{text:?}"), QUOTED_END_CHARS)
 }
 
 impl Tasks<'_> {
