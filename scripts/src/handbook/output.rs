@@ -71,9 +71,15 @@ pub(crate) fn build_failed(output: &str) -> bool {
     output.lines().any(|line| line.starts_with("error") && !line.starts_with("error: test failed"))
 }
 
-/// Shortens a cleaned output for the text: long lines, long lists, and what libtest repeats
-/// about a failed test.
+/// Shortens a cleaned output for the text: long lines, long lists, and what surrounds the report
+/// of a failed test.
 pub(crate) fn abridge(output: &str) -> String {
+    if let Some((_, after_tests)) = output.split_once("\ntest result: FAILED")
+        && let Some(start) = after_tests.find("--- FAIL")
+        && let Some((report, _)) = after_tests[start..].split_once("\nerror: test failed")
+    {
+        return format!("{LINES_WILDCARD}\n{}\n{LINES_WILDCARD}", abridge(report));
+    }
     let mut kept: Vec<String> = Vec::new();
     let (mut kind, mut count) = (None, 0);
     for line in output.lines() {
@@ -252,6 +258,13 @@ mod tests {
         assert!(short.ends_with("word…\ntest a ... FAILED\n..."), "{short}");
         assert_eq!(compare(&short, &output), Ok(()));
         assert!(compare(&short, &output.replace("FAIL: word", "FAIL: work")).is_err());
+    }
+
+    #[test]
+    fn a_report_after_the_last_test_is_kept() {
+        let output = "--- FAIL: a, seed 1\ntest a ... FAILED\ntest result: FAILED. 0 passed\n\n\
+                      --- FAIL: a at 1 s\n    no leader\nerror: test failed, to rerun pass `-p a`";
+        assert_eq!(abridge(output), "...\n--- FAIL: a at 1 s\n    no leader\n...");
     }
 
     #[test]
