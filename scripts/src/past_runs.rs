@@ -167,8 +167,12 @@ impl TestHistory {
         let share = batch.runs as f64 / self.runs as f64;
         self.virtual_s += (batch.virtual_s.mean - self.virtual_s) * share;
         self.rpcs += (batch.rpcs.mean - self.rpcs) * share;
+        // A later diagnosis replaces an earlier one, unless only the earlier one had a report.
+        let has_report = |it: &Failure| it.finding().diagnosis.map(|it| !it.is_duplicate);
         if let Some(failure) = batch.failures.first()
-            && (self.failure.is_none() || failure.finding().diagnosis.is_some())
+            && self.failure.as_ref().is_none_or(|old| {
+                has_report(failure).is_some_and(|has| has || has_report(old) != Some(true))
+            })
         {
             self.failure = Some(failure.clone());
         }

@@ -15,21 +15,19 @@ pub struct Diagnosis {
     pub places: Vec<String>,
     /// Of several failures, the user should read the one with the smallest key first.
     pub sort_key: Vec<u64>,
+    /// Whether another test got the report. This run then had no replay, so less is known about it.
+    pub is_duplicate: bool,
 }
 
 impl Diagnosis {
-    /// Returns the diagnosis of a stored failure. The failure's `message` and `place` fill in what
-    /// is unknown, for example after a crash, or in the results of an earlier release.
+    /// Returns the diagnosis of a stored failure. The failure's `message` and `place` replace a
+    /// missing one, for example after a crash, or in the results of an earlier release.
     pub fn of_stored(finding: Option<&Finding>, message: &str, place: Option<&String>) -> Self {
-        let known = finding.and_then(|finding| finding.diagnosis.clone());
-        // The place of a later check says nothing about a broken rule.
-        let is_about_rule = known.is_some() && finding.is_some_and(|it| it.breach.is_some());
-        let sentence = message.lines().next().unwrap_or_default().to_owned();
-        let mut diagnosis = known.unwrap_or(Diagnosis { sentence, ..Diagnosis::default() });
-        if diagnosis.places.is_empty() && !is_about_rule {
-            diagnosis.places.extend(place.cloned());
-        }
-        diagnosis
+        finding.and_then(|finding| finding.diagnosis.clone()).unwrap_or_else(|| Diagnosis {
+            sentence: message.lines().next().unwrap_or_default().to_owned(),
+            places: Vec::from_iter(place.cloned()),
+            ..Diagnosis::default()
+        })
     }
 
     /// Returns the sentence, followed by the places.

@@ -72,6 +72,11 @@ impl FailureKind {
         matches!(self, FailureKind::WrongResult | FailureKind::WrongHistory)
     }
 
+    /// Returns whether the process may end before libtest prints the output that it has captured.
+    pub fn ends_process(self) -> bool {
+        matches!(self, FailureKind::Crashed | FailureKind::Stuck | FailureKind::TimedOut)
+    }
+
     /// Returns whether a thread that waits or spins could be the cause. It never makes a value wrong.
     pub fn may_be_due_to_waits(self) -> bool {
         use FailureKind::{BrokenRule, Disagreement, Panic, Violation};

@@ -141,9 +141,8 @@ struct TestRound<'a> {
 
 impl<'a> TestRound<'a> {
     fn new(root: &'a Path, folders: &'a BuildDirs, stop: StopFlag, watching: bool) -> Result<Self> {
-        let mut runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
+        let runner = Runner::new(Clock::Virtual, Some(TIMEOUT), stop.clone())
             .context("cannot create a temporary folder")?;
-        runner.summarizes_traces = watching;
         Ok(Self { root, folders, watching, stop, runner, built_tests: [].into(), tried: [].into() })
     }
 

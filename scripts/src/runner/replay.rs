@@ -68,10 +68,7 @@ impl CommandBuilder {
     /// Returns the details of a failed run, with its commands.
     pub(crate) fn failure_record(&self, test: &Test, run: Run) -> FailureRecord {
         let mut replay = self.for_run(test, run.seed);
-        replay.ends_process = run.failure.as_ref().is_some_and(|failure| {
-            use record::FailureKind::{Crashed, Stuck, TimedOut};
-            matches!(failure.finding.kind, Crashed | Stuck | TimedOut)
-        });
+        replay.ends_process = run.failure.as_ref().is_some_and(|it| it.finding.kind.ends_process());
         let mut explain = None;
         if let Some(metrics) = &run.metrics
             && metrics.is_simulation()

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use record::line::Coverage;
-use record::{Diagnosis, Finding};
+use record::{Diagnosis, FailureKind, Finding};
 use serde::{Deserialize, Serialize};
 
 use super::merge::RangeSet;
@@ -382,7 +382,17 @@ impl FailureRecord {
 
     pub(crate) fn signature(&self) -> FailureSignature {
         let mut message = String::new();
-        let diagnosis = self.diagnosis();
+        let mut diagnosis = self.diagnosis();
+        if let Some(finding) = self.finding.as_ref().filter(|it| it.breach.is_none()) {
+            // The sentence about a stuck client quotes its operation, which differs in each run.
+            if finding.kind == FailureKind::TimeLimit {
+                diagnosis.sentence = self.message.lines().next().unwrap_or_default().into();
+            }
+            // Two checks can have the same sentence, such as that of `assert_eq!`.
+            if diagnosis.places.is_empty() {
+                diagnosis.places.extend(self.place.clone());
+            }
+        }
         for letter in diagnosis.sentence.chars() {
             if !letter.is_ascii_digit() {
                 message.push(letter);
@@ -455,6 +465,17 @@ mod tests {
         assert_eq!(groups.iter().map(|group| group.count).collect::<Vec<_>>(), [2, 1]);
         assert_eq!((groups[0].first.0.name(), groups[0].first.1.seed), ("y_2A", 7));
         assert_eq!(groups[0].tests, BTreeMap::from([("x_2A".into(), 1), ("y_2A".into(), 1)]));
+    }
+
+    #[test]
+    fn stuck_clients_are_grouped_whatever_their_operations() {
+        let mut test = tally("a::x_3A", &[(1, "too long"), (2, "too long")]);
+        for (failure, sentence) in test.failures.iter_mut().zip(["get waits", "put waits"]) {
+            let finding = failure.finding.insert(Finding::new(FailureKind::TimeLimit));
+            finding.diagnosis.insert(Diagnosis::default()).sentence = sentence.into();
+            assert_eq!(failure.headline(), sentence);
+            assert_eq!(failure.signature(), ("too long".into(), vec!["a.rs:1".into()]));
+        }
     }
 
     #[test]

@@ -33,6 +33,7 @@ pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
         }
     }
     diagnosis.sort_key = sort_key(outcome);
+    diagnosis.is_duplicate = outcome.duplicate_note.is_some();
     diagnosis
 }
 

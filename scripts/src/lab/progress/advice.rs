@@ -156,7 +156,8 @@ fn part_advice(part: &Part, failed: &[(&TestHistory, &Failure)]) -> String {
         let finding = first.finding();
         lacks_view = finding.lacks_view && !test.is_outdated;
         if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
-            let place = finding.check.as_ref().or(first.place.as_ref());
+            let place = finding.diagnosis.as_ref().and_then(|it| it.places.first());
+            let place = place.or(finding.check.as_ref()).or(first.place.as_ref());
             let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
             text += &wrapped(&format!("write:      {task}{place}"));
         } else {
