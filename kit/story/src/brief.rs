@@ -110,18 +110,16 @@ impl<'a> Briefs<'a> {
         let mut lines = Vec::from_iter(self.table.rows.get(&index).cloned());
         if lines.is_empty() && !is_only_change(step) {
             let [event, _] = self.layouts(index);
-            lines.push(
-                if rank < MAIN_STEPS
-                    || named.steps.contains(&index)
-// A tuple is one field, which would shrink to its length.
-|| step.text.starts_with('[')
-                    || self.evidence.shown_in_full.contains(&index)
-                {
-                    self.fit_event(index, &event, 2)
-                } else {
-                    event.fit(event.height(Priority::Normal, TEXT_WIDTH).min(3), TEXT_WIDTH, values)
-                },
-            );
+            // A tuple is one field, which would shrink to its length.
+            let needs_room = rank < MAIN_STEPS
+                || named.steps.contains(&index)
+                || step.text.starts_with('[')
+                || self.evidence.shown_in_full.contains(&index);
+            lines.push(if needs_room {
+                self.fit_event(index, &event, 2)
+            } else {
+                event.fit(event.height(Priority::Normal, TEXT_WIDTH).min(3), TEXT_WIDTH, values)
+            });
         }
         let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| &it.1);
         let mut place_at = 1;

@@ -10,6 +10,9 @@ use crate::selection::Candidate;
 use crate::steps::{Kind, MILLISECOND, Party};
 use crate::{key_history, payload};
 
+/// A command changes a few fields of a replica, but a snapshot may change all.
+const MAX_REPLICA_CHANGES: usize = 4;
+
 #[derive(Default)]
 pub(crate) struct Named {
     pub(crate) steps: Vec<usize>,
@@ -76,13 +79,17 @@ impl Named {
         let id = breach.server;
         self.breach = breach_step(run, breach);
         let exact = self.breach.as_ref().map(|(step, _)| *step);
-        // Of two steps that contradict each other, the cited one may be the wrong one.
-        self.marked = exact.filter(|_| !breach.is_symptom || breach.related.is_empty());
+        // The server may be correct if the check cites another step, or a rule without a culprit.
+        let is_doubtful =
+            breach.is_symptom && !(breach.related.is_empty() && breach.rule.is_empty());
+        self.marked = exact.filter(|_| !is_doubtful);
         self.is_complete =
             !breach.diverged && (!breach.related.is_empty() || breach.index.is_none());
         for cited in breach.related.iter().filter_map(|it| evidence::step_at(run, it.0, it.1)) {
             if breach.diverged {
                 self.steps.extend(key_history::recovery_steps(run, cited, 0));
+                let changes = run[cited].changes.iter().take(MAX_REPLICA_CHANGES);
+                self.paths.extend(changes.map(|it| it.1.path.clone()));
             } else {
                 self.steps.push(cited);
             }
@@ -90,20 +97,24 @@ impl Named {
         let Some(wrong) = exact.or(evidence::step_at(run, id, breach.nanos)) else { return };
         self.steps.insert(0, wrong);
         self.steps.extend(last_restart(run, id).filter(|&restart| restart > wrong));
-        if !breach.related.is_empty() && !breach.diverged {
-            return;
-        }
         if breach.diverged {
             self.steps.extend(key_history::recovery_steps(run, wrong, 0));
-        } else if let Some(index) = breach.index {
-            self.add_last_change(run, id, wrong, &|it| heuristics::is_in_item(&it.path, index));
-        } else if run[wrong].kind != Kind::Restart {
-            for (server, change, writer) in &run[wrong].changes {
-                if *server == id && change.is_loss() {
-                    self.steps.extend(writer);
-                    self.paths.extend((!change.is_of_items).then(|| change.path.clone()));
-                }
+        } else if breach.related.is_empty() && run[wrong].kind != Kind::Restart {
+            self.add_writers(run, breach, wrong);
+        }
+    }
+
+    fn add_writers(&mut self, run: &Run, breach: &Breach, wrong: usize) {
+        let id = breach.server;
+        for (server, change, writer) in &run[wrong].changes {
+            if *server == id && change.is_loss() {
+                self.steps.extend(writer);
+                self.paths.extend((!change.is_of_items).then(|| change.path.clone()));
             }
+        }
+        if let Some(index) = breach.index {
+            self.add_last_change(run, id, wrong, &|it| heuristics::is_in_item(&it.path, index));
+        } else {
             self.add_all(evidence::prior_writes(run, wrong, id, breach.nanos));
         }
     }
@@ -117,10 +128,9 @@ impl Named {
         self.steps.push(panic);
         self.steps.extend(writer);
         if let Some(id) = run[panic].party.server() {
-            self.steps
-                .extend(before(run, usize::MAX).find(|&it| run[it].changes_of(id).count() > 0));
-            self.steps.extend(last_restart(run, id));
-            self.is_complete = true;
+            let change = before(run, usize::MAX).find(|&it| run[it].changes_of(id).count() > 0);
+            self.steps.extend(change.into_iter().chain(last_restart(run, id)));
+            self.is_complete = change.is_some();
         } else if writer.is_some() {
             self.is_complete = true;
             self.hides_states = true;
@@ -159,20 +169,26 @@ impl Named {
         }
         let term = term.to_string();
         let enters = |it: &Change| it.new == term && heuristics::is_change_of("term", it);
+        let (mut has_elections, mut has_claims) = (true, !finding.servers.is_empty());
         for &id in &finding.servers {
             let claim = before(run, usize::MAX).find(|&it| {
                 let is_own = run[it].call.is_none() && run[it].party == Party::Server(id);
                 is_own && run[it].reply.as_ref().is_some_and(|it| heuristics::has_term(it, &term))
             });
             let end = claim.unwrap_or(usize::MAX);
+            let known = self.steps.len();
             self.add_last_change(run, id, end, &|it| heuristics::is_change_of("role", it));
+            has_elections &= self.steps.len() > known;
+            has_claims &= claim.is_some();
             if !self.hides_states {
                 self.add_last_change(run, id, end, &enters);
                 self.steps.extend(claim);
             }
         }
-        // If the servers describe no role or term, only the score can find their elections.
-        self.is_complete = !self.paths.is_empty();
+        // If a server describes no known role, only the score can find its election.
+        self.is_complete = self.hides_states || has_elections;
+        // The servers may have left the term since they claimed it.
+        self.hides_states |= has_claims && has_elections;
     }
 }
 
@@ -184,11 +200,13 @@ fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
     let mut steps = run.steps.all.iter();
     let (server, time) = (Party::Server(breach.server), breach.nanos);
     let Some(thread) = breach.thread else {
-        let request = steps.position(|step| {
+        let mut requests = steps.enumerate().filter(|(_, step)| {
             let call = step.call.as_ref().filter(|_| !step.is_superseded);
             call.is_some_and(|call| call.caller == server && call.since == time)
         });
-        return Some((request?, format!("sent at {place}")));
+        let (request, first) = requests.next()?;
+        let is_certain = requests.all(|(_, other)| other.label == first.label);
+        return is_certain.then(|| (request, format!("sent at {place}")));
     };
     let step = steps.rposition(|step| match (step.kind, &step.call) {
         _ if step.t > time => false,
@@ -220,10 +238,11 @@ fn other_writer(run: &Run, call: usize) -> Option<usize> {
         let step = &run[it];
         (&step.party, &step.label) == (&own.party, &own.label)
             && payload::strings(&step.text).next() == Some(name)
-            && step.call.as_ref().is_some_and(|it| it.thread != thread)
             && step.reply.as_ref().is_some_and(|it| !it.split(", ").any(heuristics::is_rejection))
     };
-    before(run, call).find(changes).or_else(|| before(run, call).find(is_rival))
+    let is_other = |&it: &usize| run[it].call.as_ref().is_none_or(|it| it.thread != thread);
+    let others = || before(run, call).filter(is_other);
+    others().find(changes).or_else(|| others().find(is_rival))
 }
 
 /// Returns the steps of the last service before the step `end`, the latest first.

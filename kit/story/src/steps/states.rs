@@ -89,6 +89,16 @@ impl Steps {
         }
     }
 
+    /// A proposer may start threads that call its peers, and act on their replies within a
+    /// millisecond. That change must not appear before these calls.
+    fn has_led_to_reply(&self, step: usize) -> bool {
+        let mut later = (step + 1..self.all.len()).map(|index| &self.all[index]);
+        self.all[step].kind == Kind::Local
+            && later.any(|it| {
+                it.kind == Kind::Arrival && it.reply.is_some() && it.causes.contains(&step)
+            })
+    }
+
     /// Returns the step of these changes. They join the thread's step only if no other step has
     /// changed the server since, so that the changes of a server are always in their true order.
     fn step_for(&mut self, event: &Event, peer: u64, changes: &[Change], is_mixed: bool) -> usize {
@@ -119,7 +129,12 @@ impl Steps {
             let is_quick = thread.last_reply_step.is_some() || event.t < earlier.t + MILLISECOND;
             let is_late = event.t > earlier.t + crate::run_stats::LATE_NANOS;
             let is_in_order = last_change_step.is_none_or(|other| other <= step);
-            if is_quick && !is_late && is_in_order && !changes.iter().any(is_twice) {
+            if is_quick
+                && !is_late
+                && is_in_order
+                && !changes.iter().any(is_twice)
+                && !self.has_led_to_reply(step)
+            {
                 return step;
             }
         }

@@ -99,15 +99,25 @@ impl StepDetails {
         }
     }
 
-    /// Returns what a trace summary lacks. If that has the step, `shown_changes` counts its changes.
-    pub(crate) fn lines(&self, shown_changes: Option<usize>) -> Vec<String> {
+    /// Returns what a trace summary lacks. If that has the step, `shown_changes` has its changes.
+    pub(crate) fn lines(&self, shown_changes: Option<&[String]>) -> Vec<String> {
         let mut lines = Vec::from_iter(self.origin.clone().filter(|_| shown_changes.is_none()));
-        if self.view_changes.len() > shown_changes.unwrap_or(0) {
-            let changes = Vec::from_iter(self.view_changes.iter().map(|it| short(it)));
+        let shown = shown_changes.unwrap_or_default().join(" ").to_lowercase();
+        let hidden = self.view_changes.iter().filter(|it| !has_counterpart(it, &shown));
+        let changes = Vec::from_iter(hidden.map(|it| short(it)));
+        if !changes.is_empty() {
             lines.push(format!("its view at {:.3} s: {}", self.seconds, changes.join(", ")));
         }
         lines
     }
+}
+
+/// A view and a description have different names for a field, such as `vote` and `voted_for`.
+fn has_counterpart(change: &str, shown: &str) -> bool {
+    const COMMON_WORDS: [&str; 7] = ["none", "some", "true", "false", "gains", "loses", "and"];
+    let change = change.to_lowercase();
+    let mut words = change.split(|it: char| !it.is_alphabetic());
+    words.any(|word| word.len() > 2 && !COMMON_WORDS.contains(&word) && shown.contains(word))
 }
 
 pub(super) fn describe_alternative(alternative: &OtherCause) -> String {

@@ -22,8 +22,8 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
         return Ok(());
     }
     let text = format!(
-        "S{} commits entry {index} of term {term}, but an entry of term {committed} was committed at \
-         this index",
+        "S{} commits entry {index} of term {term}, but an entry of term {committed} was committed \
+         at this index",
         step.server
     );
     let broken = with_log(step, text).without_rule();
@@ -31,8 +31,8 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
     if leader.is_some_and(|leader| !memory.has(leader, entry)) {
         // The views do not show up to which index a follower has compared the logs.
         return Err(broken.or_hint(
-            "its leader does not have this entry. Check how a follower compares the logs (rule 2 of \
-             raft-2b.md), stores entries (rule 14) and limits its commit index (rule 6)",
+            "its leader does not have this entry. Check how a follower compares the logs (rule 2 \
+             of raft-2b.md), stores entries (rule 14) and limits its commit index (rule 6)",
         ));
     }
     Err(with_first_commit(memory, broken, index))
@@ -59,7 +59,7 @@ pub(super) fn a_leader_commits_with_a_majority(
             step,
             format!(
                 "it commits entry {index} of the earlier term {term}, although no entry of the \
-             leader's current term is on a majority (Figure 8)"
+                 leader's current term is on a majority (Figure 8)"
             ),
         ));
     }

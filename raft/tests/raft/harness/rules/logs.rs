@@ -58,8 +58,8 @@ pub(super) fn a_snapshot_removes_a_log_that_contradicts_it(
         Some(kept) if before.has(kept) => Err(with_log(
             step,
             format!(
-                "it keeps the entries after its entry {index} of term {own}, but the snapshot has term \
-             {term} there"
+                "it keeps the entries after its entry {index} of term {own}, but the snapshot has \
+                 term {term} there"
             ),
         )),
         _ => Ok(()),
@@ -145,8 +145,8 @@ pub(super) fn an_earlier_leader_replaces_no_entry(
         return Ok(());
     }
     let text = format!(
-        "S{} is in term {}, but replaces entry {index} of term {term} with one of term {new}, which \
-         the leader of its term does not have",
+        "S{} is in term {}, but replaces entry {index} of term {term} with one of term {new}, \
+         which the leader of its term does not have",
         step.server, before.term
     );
     let hint = "the server may accept a request of an earlier term (rule 5 of raft-2a.md), or a \
@@ -229,8 +229,8 @@ fn matches_from(memory: &Memory, step: &Step, first: u64) -> Verdict {
             return Err(with_log(
                 step,
                 format!(
-                    "it has entry {index} of term {term}, but the leader of this term has begun with \
-                 entry {}",
+                    "it has entry {index} of term {term}, but the leader of this term has begun \
+                     with entry {}",
                     inherited_index + 1
                 ),
             ));
@@ -238,8 +238,8 @@ fn matches_from(memory: &Memory, step: &Step, first: u64) -> Verdict {
             return Err(with_log(
                 step,
                 format!(
-                    "it has entry {index} of term {term} after one of term {previous}, but the leader \
-                 of term {term} had it after one of term {expected}"
+                    "it has entry {index} of term {term} after one of term {previous}, but the \
+                     leader of term {term} had it after one of term {expected}"
                 ),
             ));
         }

@@ -130,8 +130,8 @@ pub(super) fn a_vote_is_for_a_log_as_new(memory: &Memory, step: &Step, _: &Serve
     Err(with_log(
         step,
         format!(
-            "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} ends \
-         with entry {index} of term {term}"
+            "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} \
+             ends with entry {index} of term {term}"
         ),
     ))
 }

@@ -170,8 +170,6 @@ pub(super) fn overruled_value(
             promises.push((find(step.after(), seq).and_then(|view| view.accepted.as_ref()), step));
         }
     }
-    // The summary has room for few replies. Those that had something to report matter most.
-    promises.sort_by_key(|(accepted, step)| (accepted.is_none(), step.request().is_none()));
     let mut broken = broke(&later.step, seq, &text).without_rule();
     for (accepted, step) in &promises {
         let state = match accepted {
