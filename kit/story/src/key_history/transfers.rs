@@ -18,6 +18,8 @@ pub(super) struct Transfers {
     pub(super) steps: Vec<usize>,
     /// Whether a call has lost the key or the write.
     pub(super) has_loss: bool,
+    /// The call before the first one that lacks the key or the write. It may have deleted them.
+    pub(super) before_first_gap: Option<usize>,
     /// The omitted calls: rejections, and calls whose reply a later one superseded.
     pub(super) rejected: Vec<usize>,
     /// Whether a call has the key, if its method carries data.
@@ -134,6 +136,7 @@ impl Transfers {
             self.remarks.insert(call, remark);
             if write.is_some() && (lacks(key) || missing.is_some()) {
                 lost.get_or_insert(at);
+                self.before_first_gap.get_or_insert(self.steps[at.saturating_sub(1)]);
             } else if !step.is_stale() {
                 lost = None;
             }

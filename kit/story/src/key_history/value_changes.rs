@@ -29,6 +29,7 @@ impl KeyHistory<'_> {
         named.steps.extend(self.transfer_between_copies());
         if self.transfers.has_loss {
             named.steps.extend(self.transfers.steps.iter().take(TRANSFERS_AROUND_LOSS));
+            named.steps.extend(self.transfers.before_first_gap);
         }
         for &step in ranked.iter().chain(&named.steps) {
             for (_, change, _) in &run[step].changes {
