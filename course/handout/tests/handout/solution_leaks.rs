@@ -47,7 +47,7 @@ const PROVIDED_ITEMS: [(&str, &str); 21] = [
     ("paxos/src/paxos.rs", "Fate kill killed service describe make"),
     ("paxos-shardkv/src/server.rs", "ShardKv make services kill killed"),
     ("paxos-shardmaster/src/client.rs", "new join leave move_shard query ask_all"),
-    ("paxos-shardmaster/src/server.rs", "make services paxos kill killed"),
+    ("paxos-shardmaster/src/server.rs", "make services paxos kill killed describe_peer"),
     ("pbservice/src/server.rs", "make services describe"),
     ("rsm/src/rsm.rs", "StateMachine make"),
     ("shardctrler/src/client.rs", "ask_all"),
