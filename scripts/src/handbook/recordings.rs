@@ -12,16 +12,19 @@ use crate::files::{self, error_context};
 /// The name of their folder in the book. On the command line, it selects them like a chapter.
 pub(super) const NAME: &str = "recordings";
 
-/// The lab and the scenario of each recording.
-const SCENARIOS: [(&str, &str); 3] =
-    [("raft", "split-vote"), ("raft", "figure-8"), ("paxos", "competing-proposers")];
+/// The year, the lab and the scenario of each recording.
+const SCENARIOS: [(u16, &str, &str); 3] = [
+    (2023, "raft", "split-vote"),
+    (2023, "raft", "figure-8"),
+    (2015, "paxos", "competing-proposers"),
+];
 
 /// Records each scenario, and returns the number of stale files. With `write`, replaces them instead.
 pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Result<usize> {
-    // Unlike the reference solutions, the plain ones send the messages that the chapters describe.
-    let workspace = workspaces.solve(root, SCENARIOS.map(|(lab, _)| lab).into())?;
     let mut stale = 0;
-    for (lab, name) in SCENARIOS {
+    for (year, lab, name) in SCENARIOS {
+        // Unlike the reference, a plain solution sends the messages that the chapters describe.
+        let workspace = workspaces.solve(root, year, lab)?;
         // The page of a failed run is written too, so only a run that passes gets the final name.
         let command = format!(
             "scripts/lab play {lab} {lab}/scenarios/{name}.scenario --record new.html \

@@ -20,6 +20,7 @@ use crate::root::WORKSPACE_VARIABLE;
 use crate::runner::lock::Lock;
 use crate::runner::workspace::Workspace;
 use handout::contents::Handout;
+use handout::edition::Edition;
 use handout::git;
 use handout::sync::{self, TARGET};
 
@@ -44,7 +45,7 @@ impl Workspaces {
         let lock = Lock::acquire(&folder)
             .map_err(|_| anyhow!("another handbook is running: wait until it has ended"))?;
         let (skeleton, reference) = (folder.join("skeleton"), folder.join("reference"));
-        write_handout(root, &skeleton, Vec::new())?;
+        write_handout(root, &skeleton, &Handout::of_all_labs())?;
         update_copy(root, &reference)?;
         // This crate contains the path of its repository, so the copy must build it again.
         let with_path = reference.join("course/handout/src/lib.rs");
@@ -70,9 +71,11 @@ impl Workspaces {
         Ok(workspaces)
     }
 
-    /// Replaces the skeletons of these labs by their plain solutions, and returns that workspace.
-    pub(super) fn solve(&self, root: &Path, labs: Vec<&'static str>) -> Result<PathBuf> {
-        write_handout(root, &self.skeleton, labs)?;
+    /// Replaces the skeletons by a workspace with the plain solution of one lab, and returns its path.
+    pub(super) fn solve(&self, root: &Path, year: u16, lab: &'static str) -> Result<PathBuf> {
+        let edition = Edition::of(year).map_err(Error::msg)?;
+        let labs = edition.choose(&[lab.to_owned()]).map_err(Error::msg)?;
+        write_handout(root, &self.skeleton, &Handout { edition, labs, solved: vec![lab] })?;
         Ok(self.skeleton.clone())
     }
 
@@ -131,9 +134,9 @@ impl Workspaces {
     }
 }
 
-/// Makes a folder a workspace with all labs, and removes its other files.
-fn write_handout(root: &Path, folder: &Path, solved: Vec<&'static str>) -> Result<()> {
-    let items = Handout { solved, ..Handout::of_all_labs() }.items(root).map_err(Error::msg)?;
+/// Writes a handout into a folder, and removes its other files.
+fn write_handout(root: &Path, folder: &Path, handout: &Handout) -> Result<()> {
+    let items = handout.items(root).map_err(Error::msg)?;
     sync::write(folder, &Vec::from_iter(&items)).map_err(Error::msg)
 }
 
