@@ -284,8 +284,13 @@ mod tests {
         let compare =
             |shards| comparison(&before, &config(shards, &[1, 2, 3]), String::new(), Some(&join));
         let text = compare([1, 1, 1, 1, 3, 3, 2, 2, 2, 3]);
-        for part in ["was join([3])", "1: 7→4, 2: 3→3, 3: 0→3", "shard 9 (2→3) did not need"]
-        {
+        for part in [
+            "was join([3])",
+            "1      [0, 1, 2, 3, 4, 5, 6]  [0, 1, 2, 3]\n",
+            "2      [7, 8, 9]              [6, 7, 8]\n",
+            "3      []                     [4, 5, 9]\n",
+            "shard 9 (2→3) did not need",
+        ] {
             assert!(text.contains(part), "{text}");
         }
         let text = compare([1, 1, 1, 2, 2, 2, 2, 2, 2, 2]);
