@@ -16,5 +16,6 @@ fn stored_reports_fit_80_columns_and_most_fit_one_screen() {
     }
     heights.sort_unstable();
     let percentile = |percent: usize| heights[(heights.len() * percent).div_ceil(100) - 1];
-    assert!(percentile(50) <= 22 && percentile(90) <= 36, "{heights:?}");
+    // A height includes the verdict that a long report repeats, which takes about two rows.
+    assert!(percentile(50) <= 24 && percentile(90) <= 36, "{heights:?}");
 }
