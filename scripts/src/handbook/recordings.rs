@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail};
 
 use super::chapter::WorkspaceKind;
 use super::workspace::Workspaces;
@@ -32,7 +32,10 @@ pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Res
         );
         let printed = workspaces.run(&WorkspaceKind::Skeleton, &command)?;
         let new = workspace.join(format!("{name}.html"));
-        ensure!(new.exists(), "cannot record {name}:\n{printed}");
+        if !new.exists() {
+            printing::to_stderr(printed);
+            bail!("cannot record the scenario {name}");
+        }
         let page = fs::read(&new).with_context(|| error_context("read", &new))?;
 
         let path = format!("{}/{NAME}/{name}.html", super::CHAPTERS_DIR);
