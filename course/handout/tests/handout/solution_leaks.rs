@@ -45,7 +45,7 @@ const PROVIDED_ITEMS: [(&str, &str); 21] = [
         "reduce_name result_name merge write_pairs read_pairs write_lines or_die",
     ),
     ("paxos/src/paxos.rs", "Fate kill killed service describe make"),
-    ("paxos-shardkv/src/server.rs", "ShardKv make services kill killed"),
+    ("paxos-shardkv/src/server.rs", "ShardKv make services kill killed describe_peer"),
     ("paxos-shardmaster/src/client.rs", "new join leave move_shard query ask_all"),
     ("paxos-shardmaster/src/server.rs", "make services paxos kill killed describe_peer"),
     ("pbservice/src/server.rs", "make services describe"),
