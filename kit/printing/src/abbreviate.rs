@@ -79,10 +79,8 @@ pub fn with_hashed_middle(text: &str, kept: usize) -> String {
 /// parts for a search: `<24 bytes #a3f1c2>·key·value`.
 pub fn readable(bytes: &[u8]) -> String {
     // Such a command is an enum: variant 0 has a number, and variant 1 a length and a string.
-    let string = match bytes.strip_prefix(&[1, 0, 0, 0]).and_then(<[u8]>::split_first_chunk) {
-        Some((length, rest @ [_, ..])) if u64::from_le_bytes(*length) == rest.len() as u64 => rest,
-        _ => bytes,
-    };
+    let command = bytes.strip_prefix(&[1, 0, 0, 0]).and_then(without_length);
+    let string = command.or(without_length(bytes)).unwrap_or(bytes);
     if let Ok(text) = str::from_utf8(string)
         && !text.contains(|c: char| c.is_control() && !c.is_ascii_whitespace())
     {
@@ -102,8 +100,22 @@ pub fn readable(bytes: &[u8]) -> String {
     text
 }
 
+/// Returns the bytes of a non-empty `String` that bincode has encoded.
+fn without_length(bytes: &[u8]) -> Option<&[u8]> {
+    let (length, rest) = bytes.split_first_chunk()?;
+    (!rest.is_empty() && u64::from_le_bytes(*length) == rest.len() as u64).then_some(rest)
+}
+
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn an_encoded_string_stays_text() {
+        assert_eq!(super::readable(b"\x05\0\0\0\0\0\0\0hello"), "hello");
+        // The length 1 begins like the tag of variant 1.
+        assert_eq!(super::readable(b"\x01\0\0\0\0\0\0\0x"), "x");
+        assert!(super::readable(b"\x04\0\0\0\0\0\0\0hello").starts_with("<13 bytes #"));
+    }
+
     #[test]
     fn truncation_splits_no_character() {
         assert_eq!(super::truncated("xäää".into(), 4), "xä... (7 bytes)");
