@@ -15,7 +15,7 @@ use crate::driver::single_run::{Replay, StuckReporter, Test, run_once};
 use crate::report::function_names::with_functions;
 use crate::report::outcome::Outcome;
 use crate::report::server_states::{Coverage, Window};
-use crate::report::{failure_report, json_lines, search, warnings};
+use crate::report::{failure_groups, failure_report, json_lines, search, warnings};
 use crate::rules::handbook;
 use crate::run::context::Context;
 use crate::run::custom_report::Account;
@@ -235,13 +235,14 @@ fn replay_once(
         }
     });
     // A `describe` that never returns ends the process, but must not hide the failure.
-    let first = failed.clone();
+    let first = Outcome { is_deferred: false, ..failed.clone() };
     let on_stuck: StuckReporter = Box::new(move |_| {
         first
             .failure()
             .into_iter()
             .for_each(|it| console::print(failure_report::full_text(&first, it)));
         json_lines::append(&first);
+        failure_groups::update_final_output(&first);
         early_exit::print_final_output();
     });
     let is_brief = Progress::explains(&failed.finding) && RunOptions::query().is_none();

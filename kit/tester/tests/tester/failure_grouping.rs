@@ -153,6 +153,23 @@ fn the_last_screen_has_the_first_cause_and_its_command() {
 }
 
 #[test]
+fn a_failure_whose_replay_hangs_is_among_the_causes() {
+    if std::env::var_os("AS_LAB").is_some() {
+        run_failing_test("a_2B", makes_no_progress);
+        run_failing_test("b_2B", |_| {
+            while labrt::replaying() {
+                std::hint::spin_loop();
+            }
+            fail!(Disagreement, "two leaders");
+        });
+    }
+    let output = lab_command("whose_replay_hangs").env("LAB_WATCHDOG", "1").output().unwrap();
+    let output = String::from_utf8(output.stderr).unwrap();
+    assert!(output.contains(" 1. safety in b_2B (1 test)\n    two leaders"), "{output}");
+    assert!(output.contains(" 2. no progress in a_2B"), "{output}");
+}
+
+#[test]
 #[cfg(unix)]
 fn a_killed_process_explains_how_to_get_its_deferred_report() {
     if std::env::var_os("AS_LAB").is_some() {
