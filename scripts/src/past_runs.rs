@@ -29,7 +29,8 @@ pub(crate) struct TestHistory {
     pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
     pub(crate) rpcs: f64,
-    /// The latest failure with a report, which the student has just read, or else the first one.
+    /// The latest failure with a report, which the student has just read. Without one, this is the
+    /// latest failure with a diagnosis, or else the first.
     pub(crate) failure: Option<Failure>,
     pub(crate) last_run: Option<SystemTime>,
     /// Whether the student has changed the code since these runs.

@@ -19,7 +19,8 @@ pub struct Stretch {
     /// Whether the chain is about a call without effect. Then there are no links, states and threads.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_returned: bool,
-    /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain.
+    /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain and
+    /// the history.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_cycle: bool,

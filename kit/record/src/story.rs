@@ -94,7 +94,7 @@ pub struct Passage {
     pub number: usize,
     /// What happens. A second line says what changes.
     pub text: String,
-    /// The same with fewer fields, for a report. Empty in older files, and if no report has the step.
+    /// The shorter form for a report. Empty in older files, and if no report has the step.
     pub brief: String,
     /// Whether a report leaves this step out.
     #[doc(hidden)]

@@ -9,7 +9,8 @@ use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart}
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
 
-/// A snapshot may change thousands of fields, and it takes time to try each.
+/// A snapshot may change thousands of fields, and it takes time to try each. All other fields are
+/// dropped, whatever their priority or list.
 const MAX_FIELDS: usize = 30;
 
 /// How informative a field is. Fields with a low priority are dropped first.
@@ -24,7 +25,7 @@ pub(crate) enum Priority {
     Status,
     /// The field contains a value involved in the failure.
     Top,
-    /// The step was chosen for this field, so it is never dropped.
+    /// The step was chosen for this field, so it stays even if it takes a further line.
     Required,
 }
 
@@ -163,7 +164,7 @@ impl Layout {
     }
 }
 
-/// Rewords a change whose abbreviated sides are equal, such as `config {..} → {..}`.
+/// Rewords a change whose sides look equal, such as `config {..} → {..}`.
 pub(crate) fn without_equal_sides(field: &str) -> String {
     path_of_equal_sides(field).map_or_else(|| field.to_owned(), |path| format!("{path}changes"))
 }

@@ -33,7 +33,7 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
     if let Some(breach) = finding.breach.as_ref().filter(|it| it.noticed <= run.steps.end) {
         named.add_breach(run, breach);
     } else if finding.kind == FailureKind::OutlivesKill {
-        named.add_all(evidence::steps_around_kill(run, finding));
+        named.steps = evidence::steps_around_kill(run, finding);
         named.is_complete = true;
     } else if finding.kind == FailureKind::Panic {
         named.add_panic(run);

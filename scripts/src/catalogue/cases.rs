@@ -31,18 +31,18 @@ pub(crate) struct Fact {
     /// The fact as written in the header.
     pub(crate) text: String,
     pub(crate) occurrences: Occurrences,
-    /// A line matches if it contains all patterns of one of these lists.
+    /// A step, table row or sentence matches if it contains all patterns of one of these lists.
     pub(crate) alternatives: Vec<Vec<Pattern>>,
 }
 
-/// How many lines of the report must match a fact.
+/// How many steps, table rows or sentences of the report must match a fact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Occurrences {
     Never,
     AtLeast(usize),
 }
 
-/// Something to find in a line of the report.
+/// Something to find in a step, table row or sentence of the report.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Pattern {
     /// A file and a line inside the function with this name.

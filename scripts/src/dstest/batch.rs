@@ -307,8 +307,8 @@ impl<'a> Batch<'a> {
     }
 
     /// Replays the failed seed, and saves the replay's log and bundle. Returns a warning if the two
-    /// runs differ. Do not call this for a real-time run, which is not reproducible, or after
-    /// Ctrl-C, when the replay would take too long.
+    /// runs differ, or if the replay cannot run. Do not call this for a real-time run, which is not
+    /// reproducible, or after Ctrl-C, when the replay would take too long.
     fn save_replay(
         &self,
         test: &Test,

@@ -102,7 +102,7 @@ impl Test {
     }
 
     /// Fails if a rebuild has changed the code in the binary, or in a program that it starts.
-    pub(crate) fn check_build(&self) -> std::io::Result<()> {
+    pub(super) fn check_build(&self) -> std::io::Result<()> {
         self.build.as_ref().map_or(Ok(()), |build| build.check())
     }
 

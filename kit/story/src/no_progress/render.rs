@@ -73,8 +73,8 @@ pub(crate) fn paragraph(head: &str, text: &str) -> Vec<String> {
     wrap_after(head, &escaped(text), head.len() - head.trim_start().len() + 2, WIDTH)
 }
 
-/// Returns the first blocks until `max_lines` is reached, then `label` and the other names.
-fn fit_blocks(blocks: Vec<Block>, max_lines: usize, label: &str) -> Vec<String> {
+/// Returns the first blocks until `max_lines` is reached, then the names of the others.
+fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     let mut lines = Vec::new();
     let mut rest = Vec::new();
     for (name, block) in blocks {
@@ -85,7 +85,7 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize, label: &str) -> Vec<String> 
         }
     }
     if !rest.is_empty() {
-        lines.extend(paragraph(label, &rest.join("; ")));
+        lines.extend(paragraph("also: ", &rest.join("; ")));
     }
     lines
 }
@@ -207,7 +207,7 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize, annotate: Annotate) 
     }
     // Always show the servers' RPC loop, however many lines the client's link takes.
     let first = blocks.iter().map(|(_, lines)| lines.len()).find(|&count| count > 0);
-    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1), "also: "));
+    lines.extend(fit_blocks(blocks, max_lines.max(first.unwrap_or_default() + 1)));
     lines.extend(period.inside.iter().flat_map(|sentence| paragraph("  ", sentence)));
     lines
 }

@@ -35,7 +35,7 @@ pub(crate) fn truncate(text: &str) -> String {
     printing::without_middle(text, 250_000)
 }
 
-pub(super) fn name(run: &Outcome) -> String {
+fn name(run: &Outcome) -> String {
     format!("{}-{:#x}", run.test.short_name(), run.options.config.seed)
 }
 

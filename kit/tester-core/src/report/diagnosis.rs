@@ -7,6 +7,7 @@ use record::{Diagnosis, FailureKind, Finding, name};
 
 use crate::report::function_names::with_functions;
 use crate::report::outcome::Outcome;
+use crate::rules::VIEW_CAVEAT;
 use crate::run::options::RunOptions;
 use crate::run::steps::is_under_test;
 
@@ -35,6 +36,12 @@ pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
     diagnosis.sort_key = sort_key(outcome);
     diagnosis.is_duplicate = outcome.duplicate_note.is_some();
     diagnosis
+}
+
+/// Returns the headline, and a warning if a wrong state view could also cause the failure.
+pub(super) fn headline_with_caveat(outcome: &Outcome, failure: &Failure) -> String {
+    let headline = diagnose(outcome, failure).headline();
+    if outcome.relies_on_view() { format!("{headline}\n{VIEW_CAVEAT}") } else { headline }
 }
 
 /// Returns the finding with its diagnosis, as the tools read it.

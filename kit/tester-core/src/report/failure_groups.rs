@@ -10,7 +10,6 @@ use crate::report::diagnosis::{self, rank_and_label};
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
 use crate::report::{failure_report, hints};
-use crate::rules::VIEW_CAVEAT;
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::test_name::TestName;
@@ -120,7 +119,7 @@ pub(crate) fn update_final_output(outcome: &Outcome) {
     let lints = failure_report::find_lints(outcome).of_machine;
     GROUPS.with(|groups| {
         if let Some(group) = groups.iter_mut().find(|group| group.tests[0] == outcome.test) {
-            group.headline = headline(outcome, failure);
+            group.headline = diagnosis::headline_with_caveat(outcome, failure);
             if outcome.is_deferred {
                 // The steps of a long run need much memory.
                 let summary = outcome.trace_summary.as_ref();
@@ -140,14 +139,6 @@ pub(crate) fn update_final_output(outcome: &Outcome) {
         early_exit::FINAL_SUMMARY.with(|text| *text = parts.join("\n").trim_start().to_owned());
         early_exit::DEFERRED_REPORTS.with(|text| *text = reports);
     });
-}
-
-fn headline(outcome: &Outcome, failure: &Failure) -> String {
-    let mut headline = diagnosis::diagnose(outcome, failure).headline();
-    if outcome.finding.breach.as_ref().is_some_and(|it| it.from_view) {
-        headline += &format!("\n{VIEW_CAVEAT}");
-    }
-    headline
 }
 
 impl Cause {
@@ -190,7 +181,7 @@ impl Group {
         Group {
             cause: Cause::new(outcome, failure),
             kind: outcome.finding.kind,
-            headline: headline(outcome, failure),
+            headline: diagnosis::headline_with_caveat(outcome, failure),
             replay_command: outcome.replay_command(),
             sort_key: (diagnosis::sort_key(outcome), outcome.test.short_name().to_owned()),
             search_command: is_searchable

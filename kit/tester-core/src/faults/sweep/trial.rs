@@ -4,7 +4,7 @@ use super::Injection;
 use super::order::Candidates;
 use crate::run::options::RunOptions;
 
-/// The faults planned for one run, and the injection points that it found.
+/// The case and the faults planned for one run, and the injection points that it found.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Trial {
     /// The faults of the run, in the order of their points.

@@ -39,8 +39,8 @@ pub(crate) type Memory = BTreeMap<u64, Past>;
 #[derive(Default)]
 pub(crate) struct Past {
     votes: Vec<Vote>,
-    /// The first decision, and its step.
-    decision: Option<(Bytes, Step)>,
+    /// The first decision, and its peer.
+    decision: Option<(Bytes, usize)>,
     /// The remaining fields only explain violations. These votes came after the peer's decision.
     late_votes: Vec<Vote>,
     /// The steps that have raised a promise, and have accepted nothing.
@@ -177,10 +177,8 @@ fn a_majority_has_accepted_a_decision(memory: &Memory, step: &Step, servers: &Se
 fn an_instance_has_one_decision(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     for (seq, value) in new_decisions(step) {
         if let Some((other, first)) = decision(memory, seq).filter(|(other, _)| other != value) {
-            let text = format!(
-                "S{} decides {value:?}, but S{} has decided {other:?}",
-                step.server, first.server
-            );
+            let text =
+                format!("S{} decides {value:?}, but S{first} has decided {other:?}", step.server);
             // A learner decides what it is told.
             return Err(broke(step, seq, &text).without_culprit());
         }
@@ -193,7 +191,7 @@ fn remember(memory: &mut Memory, step: &Step) {
         memory.entry(seq).or_default().votes.push(vote);
     }
     for (seq, value) in new_decisions(step) {
-        memory.entry(seq).or_default().decision.get_or_insert((value.clone(), step.clone()));
+        memory.entry(seq).or_default().decision.get_or_insert((value.clone(), step.server));
     }
     causes::remember(memory, step);
 }
@@ -202,7 +200,7 @@ fn votes(memory: &Memory, seq: u64) -> impl Iterator<Item = &Vote> {
     memory.get(&seq).into_iter().flat_map(|past| &past.votes)
 }
 
-fn decision(memory: &Memory, seq: u64) -> Option<&(Bytes, Step)> {
+fn decision(memory: &Memory, seq: u64) -> Option<&(Bytes, usize)> {
     memory.get(&seq)?.decision.as_ref()
 }
 
