@@ -85,7 +85,9 @@ pub fn readable(bytes: &[u8]) -> String {
         && !text.contains(|c: char| c.is_control() && !c.is_ascii_whitespace())
     {
         let dotted = text.replace(|c: char| c.is_control() || c == '"' || c == '\\', "·");
-        return if dotted == text { dotted } else { format!("{dotted}·{}", short_hash(bytes)) };
+        // A value that a server has encoded once too often must not look like the right one.
+        let is_exact = dotted.as_bytes() == command.unwrap_or(bytes);
+        return if is_exact { dotted } else { format!("{dotted}·{}", short_hash(bytes)) };
     }
     let untagged = bytes.strip_prefix(&[0; 4]).filter(|rest| rest.len() == 8);
     if let Ok(number) = untagged.unwrap_or(bytes).try_into() {
@@ -109,10 +111,11 @@ fn without_length(bytes: &[u8]) -> Option<&[u8]> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn an_encoded_string_stays_text() {
-        assert_eq!(super::readable(b"\x05\0\0\0\0\0\0\0hello"), "hello");
+    fn an_encoded_string_stays_text_but_differs_from_the_raw_one() {
+        assert_eq!(super::readable(b"hello"), "hello");
+        assert!(super::readable(b"\x05\0\0\0\0\0\0\0hello").starts_with("hello·#"));
         // The length 1 begins like the tag of variant 1.
-        assert_eq!(super::readable(b"\x01\0\0\0\0\0\0\0x"), "x");
+        assert!(super::readable(b"\x01\0\0\0\0\0\0\0x").starts_with("x·#"));
         assert!(super::readable(b"\x04\0\0\0\0\0\0\0hello").starts_with("<13 bytes #"));
     }
 

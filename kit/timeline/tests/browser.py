@@ -415,7 +415,7 @@ def open_run(browser, dslogs, folder, steps, facts, files):
 
 def check_no_progress(browser, dslogs, folder):
     """The page opens at the last stretch, and blames no step, even in an older bundle."""
-    request = 'Raft.AppendEntries {"term":1,"entries":[{"command":[5,0,0,0,0,0,0,0,104,101,108,108,111]}]}'
+    request = 'Raft.AppendEntries {"term":1,"entries":[{"command":[1,0,0,0,5,0,0,0,0,0,0,0,104,101,108,108,111]}]}'
     steps = [(t, {"kind": kind, "call": t, "to": 2, "text": request}) for t in range(100, 2000, 100) for kind in ("send", "request")]
     replies = ['{"success":false}', '{"success":true}', '{"reject":true}', '{"reject":false}', '{"err":"OK"}', '{"Err":"Stale"}']
     for t, text in zip(range(1100, 1700, 100), replies):
