@@ -9,8 +9,8 @@ use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart}
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
 
-/// A snapshot may change thousands of fields, and it takes time to try each. All other fields are
-/// dropped, whatever their priority or list.
+/// A snapshot may change thousands of fields, and it takes time to try each. Only this many are
+/// tried, by priority, even if more are required or a list loses all its fields.
 const MAX_FIELDS: usize = 30;
 
 /// How informative a field is. Fields with a low priority are dropped first.
