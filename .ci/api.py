@@ -5,7 +5,8 @@ in signatures, and follows an item that has moved to another package of the work
 
 A release *offers* items, and all of them must stay. It also has *lists* that a program may spell
 out in full: the fields of a struct, the variants of an enum, the required items of a trait.
-These lists must not grow.
+These lists must not grow. A `doc(hidden)` item is offered only if the release in a third folder
+has it too.
 """
 
 import json
@@ -132,6 +133,8 @@ class Api:
             for wrapped in self.wrapped(wrapper.items(wrapper.inner["impls"])):
                 if crate_of(wrapped.definition()) in HARNESSES:
                     self.wrappers[wrapped.definition()] = wrapper.definition()
+        # The paths of the items with `doc(hidden)`. `walk` and `offers` find them.
+        self.hidden: set[str] = set()
         self.public: list[tuple[str, Item]] = []
         for crate in crates:
             root = Item(crate, crate["index"][str(crate["root"])])
@@ -146,10 +149,24 @@ class Api:
             is_unnamed = not is_release or definition not in named
             program = HARNESSES.get(crate_of(definition), crate_of(definition))
             if is_unnamed and item.kind in ("struct", "enum"):
-                self.public.append((f"{program}: the type {item.data['name']}", item))
+                name = f"{program}: the type {item.data['name']}"
+                self.public.append((name, item))
+                if self.is_hidden(definition.partition(" ")[2]):
+                    self.hidden.add(name)
 
     def declarations(self) -> set[tuple[str, str]]:
         return {one for path, item in self.public for one in self.offers(path, item, {})}
+
+    def names(self) -> set[str]:
+        return {name for name, _ in self.declarations()}
+
+    def is_hidden(self, name: str) -> bool:
+        """Returns whether an item, or one around it, has `doc(hidden)`."""
+        parts = name.rpartition(" for ")[2].removesuffix(" in constants").split("::")
+        return any("::".join(parts[: end + 1]) in self.hidden for end in range(len(parts)))
+
+    def newly_hidden(self, offered: set[str]) -> set[str]:
+        return {name for name in self.names() - offered if self.is_hidden(name)}
 
     def follow(self, item: Item) -> Item:
         """Returns the type for which an alias is only another name, or else the item."""
@@ -162,6 +179,8 @@ class Api:
         return self.follow(self.defined[item.definition(path["id"])])
 
     def walk(self, path: str, item: Item) -> Iterator[tuple[str, Item]]:
+        if item.has("doc(hidden)"):
+            self.hidden.add(path)
         yield path, self.follow(item)
         if item.kind != "module":
             return
@@ -171,7 +190,10 @@ class Api:
                 local, *_ = *child.items([child.inner["id"]]), child
                 target = self.defined.get(child.definition(child.inner["id"]), local)
                 is_glob = child.inner["is_glob"]
-                yield from self.walk(path if is_glob else f"{path}::{child.inner['name']}", target)
+                name = path if is_glob else f"{path}::{child.inner['name']}"
+                if child.has("doc(hidden)") and not is_glob:
+                    self.hidden.add(name)
+                yield from self.walk(name, target)
             elif child.data["name"]:
                 yield from self.walk(f"{path}::{child.data['name']}", child)
 
@@ -228,6 +250,8 @@ class Api:
 
     def offers(self, path: str, item: Item, known: dict[str, Json]) -> Iterator[tuple[str, str]]:
         """Yields the name and the declaration of an item and of everything in it."""
+        if item.has("doc(hidden)"):
+            self.hidden.add(path)
         inner, parts = item.inner, item.members()[0]
         declaration, known = inner, known | self.gained.get(item.definition(), {})
         if item.kind in ("struct", "enum", "trait"):
@@ -271,12 +295,12 @@ def is_inside(name: str, parents: set[str]) -> bool:
     return name.rpartition("::")[0] in parents or name.partition(" for ")[2] in parents
 
 
-def additions(old: Api, new: Api) -> list[str]:
-    added = {name for name, _ in new.declarations()} - {name for name, _ in old.declarations()}
+def additions(old: Api, new: Api, offered: set[str]) -> list[str]:
+    added = new.names() - (old.names() - old.newly_hidden(offered)) - new.newly_hidden(offered)
     return sorted(name for name in added if not is_inside(name, added))
 
 
-def breaks(old: Api, new: Api) -> Iterator[str]:
+def breaks(old: Api, new: Api, offered: set[str]) -> Iterator[str]:
     """Yields a line for each change that breaks a program."""
     types = new.types()
     for path, name in old.types().items():
@@ -289,7 +313,9 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
         defaults = {one["name"]: one["kind"].get("type", {}).get("default") for one in gained}
         if defaults and all(defaults.values()):
             new.gained[successor] = defaults
-    before, now = old.declarations(), new.declarations()
+    left_out = old.newly_hidden(offered)
+    before = {one for one in old.declarations() if one[0] not in left_out}
+    now = new.declarations()
     names = {name for name, _ in now}
     gone = {name for name, _ in before} - names
     for name, _ in before - now:
@@ -299,6 +325,8 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
     for path, members in (one for at in old.public for one in old.lists(*at)):
         if path.partition(": the type ")[0] in HARNESSES.values():
             continue  # A literal or a pattern needs the type's path, which these tests lack.
+        if path in left_out:
+            continue
         if path in names and path not in lists:
             yield f"{path} now has private parts, or is non-exhaustive"
         for added in lists.get(path, set()) - members:
@@ -307,10 +335,11 @@ def breaks(old: Api, new: Api) -> Iterator[str]:
 
 def main() -> None:
     old, new = Api(sys.argv[1], is_release=True), Api(sys.argv[2], is_release=False)
+    offered = Api(sys.argv[3], is_release=True).names()
     # A type counts once, so both sides must name it in the same way.
-    for name in additions(old, Api(sys.argv[2], is_release=True)):
+    for name in additions(old, Api(sys.argv[2], is_release=True), offered):
         print(f"new: {name}")
-    found = sorted(set(breaks(old, new)))
+    found = sorted(set(breaks(old, new, offered)))
     for line in found:
         print(f"error: {line}", file=sys.stderr)
     if found:

@@ -188,9 +188,10 @@ fn only_legacy_scenarios_may_name_an_unstarted_command() {
 }
 
 #[test]
-fn scenarios_from_release_a4c7f734_still_pass() {
-    for name in ["saved", "found"] {
-        let sample = repo_root().join(format!("scripts/tests/releases/a4c7f734/{name}.scenario"));
+fn scenarios_from_earlier_releases_still_pass() {
+    for (release, name) in [("a4c7f734", "saved"), ("a4c7f734", "found"), ("5f734aa7", "partition")]
+    {
+        let sample = repo_root().join(format!("scripts/tests/releases/{release}/{name}.scenario"));
         fs::copy(sample, ROOT.join(format!("old-{name}"))).unwrap();
         check(run(&format!("play raft old-{name}"), "", ""), 0, &["passed with seed 1"]);
     }
