@@ -17,6 +17,41 @@ pub struct Diagnosis {
     pub sort_key: Vec<u64>,
     /// Whether another test got the report. This run then had no replay, so less is known about it.
     pub is_duplicate: bool,
+    /// Lets a small run come before a long one with a smaller key.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub scope: Option<Scope>,
+}
+
+/// How much of a lab a failed run involves.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Scope {
+    /// Whether the run has played a scenario or a small case.
+    pub is_small: bool,
+    /// The letter of the last part that the test needs.
+    pub part: char,
+    /// Whether something wrong has happened. Otherwise something has not happened.
+    pub is_about_safety: bool,
+}
+
+impl Scope {
+    /// Returns whether `small` is a small run that the user should read before the `long` one.
+    pub fn precedes(small: Option<Scope>, long: Option<Scope>) -> bool {
+        let (Some(small), Some(long)) = (small, long) else { return false };
+        small.is_small
+            && !long.is_small
+            && small.part <= long.part
+            && (small.is_about_safety || !long.is_about_safety)
+    }
+
+    /// Finds the first of some sorted failures that precedes their first, and moves it there.
+    pub fn put_small_first<T>(failures: &mut [T], scope: impl Fn(&T) -> Option<Scope>) {
+        let first = failures.first().and_then(&scope);
+        if let Some(small) = failures.iter().position(|it| Scope::precedes(scope(it), first)) {
+            failures[..=small].rotate_right(1);
+        }
+    }
 }
 
 impl Diagnosis {

@@ -44,7 +44,7 @@ pub use report::logging::lab_logs;
 pub use run::allocator::CountingAllocator;
 pub use run::annotations::{note_action, note_change, note_result, note_wait};
 #[doc(hidden)]
-pub use run::annotations::{note_call, note_detail, trace_call};
+pub use run::annotations::{note_call, note_caller, note_detail, trace_call};
 pub use run::child_test::{ChildOutput, ChildTest};
 pub use run::context::{Context, Helper};
 #[doc(hidden)]
@@ -73,5 +73,6 @@ pub mod for_suites {
         note_without_key,
     };
     pub use crate::run::context::nanos;
+    pub use crate::run::custom_report::brief_message;
     pub use crate::run::locks::Shared;
 }

@@ -64,6 +64,7 @@ impl<'a> What<'a> {
             "result" => What::Result { text },
             "enter" => What::Enter { text },
             "leave" => What::Leave,
+            "caller" => What::Caller { name: text },
             "detail" => What::Detail { text },
             "panic" | "failure" => What::Failure,
             "alive" => {

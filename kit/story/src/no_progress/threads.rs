@@ -7,7 +7,7 @@ use record::step::{Fault, Step, What};
 use super::operations::{Operation, Operations};
 use super::rpc_stats::RpcStats;
 use crate::collections::IdMap;
-use crate::steps::{Party, TestName};
+use crate::steps::{ClientNames, Party};
 
 /// The operation in which a thread waits for the receiver of a channel.
 const SEND_OP: &str = "Sender::send";
@@ -40,7 +40,7 @@ pub(super) struct LiveThread {
 pub(super) struct Threads {
     origins: Vec<Origin>,
     kills: IdMap<u32>,
-    test_name: TestName,
+    client_names: ClientNames,
     pub(super) operations: Operations,
     booting_server: Option<u64>,
     /// Threads spawned by the constructors of live servers: server, thread and call site.
@@ -54,7 +54,7 @@ pub(super) struct Threads {
 
 impl Threads {
     pub(super) fn record(&mut self, step: &Step<'_>, rpc_stats: &RpcStats) {
-        self.test_name.record(step);
+        self.client_names.record(step);
         let origins = &self.origins;
         self.operations.record(step, rpc_stats, &|thread| match origins.get(thread as usize) {
             Some(&Origin::Client(client)) => client.into(),
@@ -147,8 +147,7 @@ impl Threads {
             Origin::Client(thread) if self.has_operation(thread.into()) => {
                 Some(self.operations.pending.get(&thread.into())?.client.clone())
             }
-            _ if step.thread == 0 => Some(self.test_name.party()),
-            _ => Some(Party::Client(step.name.into())),
+            _ => Some(self.client_names.party(step)),
         }
     }
 

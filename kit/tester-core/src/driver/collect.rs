@@ -55,12 +55,15 @@ pub(super) fn collect_outcome(
         Vec::new()
     };
     let view_hint = note_missing_view(context, &mut finding, failed);
+    // A leak and a `todo!` are not the consequences of a broken rule.
+    let is_consequence = !matches!(finding.kind, FailureKind::OutlivesKill | FailureKind::Todo);
     let mut outcome = Outcome {
         test,
         options,
         finding,
         violation_lines,
         violation_details,
+        broken_rule: context.broken_rule().filter(|_| is_consequence),
         view_hint,
         supports_lab_search: context.suggests_search(),
         is_outside_course: context.is_outside_course(),
@@ -75,6 +78,7 @@ pub(super) fn collect_outcome(
         duplicate_note: None,
         is_deferred: false,
         scenario: None,
+        is_scripted: false,
         coverage: context.coverage().get(),
         trial: context.trial().with(std::mem::take),
         injected_faults: swept,

@@ -17,8 +17,8 @@ const MIN_PAIRS_PER_FAULT: u64 = 8;
 
 /// Makes the other runs of a seed whose first run has passed. `run_trial` executes one trial.
 ///
-/// Adds the cost and coverage of all trials to `baseline`. Returns a summary line, if the test uses
-/// systematic fault injection.
+/// Adds the cost and coverage of all trials to `baseline`. Returns a summary line, if the test counts
+/// its cases or uses systematic fault injection.
 ///
 /// # Errors
 ///
@@ -30,12 +30,8 @@ pub(crate) fn run_trials(
     if !baseline.trial.injected_all_faults() {
         return Ok(Some("this run has no injection point for a fault of LAB_EDITS".to_owned()));
     }
-    if baseline.options.config.clock == Clock::Virtual && baseline.trial.collects_candidates {
-        for case in 1..baseline.trial.case_count() {
-            run_and_merge(baseline, &mut run_trial, Trial { case, ..Trial::default() })?;
-        }
-    }
-    let Some(runs) = baseline.trial.run_budget else { return Ok(None) };
+    let summary = run_cases(baseline, &mut run_trial)?;
+    let Some(runs) = baseline.trial.run_budget else { return Ok(summary) };
     if baseline.options.config.clock == Clock::Real {
         return Ok(Some("one run without faults: injection needs the virtual clock".to_owned()));
     }
@@ -44,6 +40,42 @@ pub(crate) fn run_trials(
     }
     let rng = Generator::from_seed(baseline.options.config.seed);
     FaultSearch { baseline, run_trial, rng, runs_left: runs }.run_all().map(Some)
+}
+
+/// Runs the cases after the first, unless `LAB_EDITS` selects one. Returns a summary line.
+fn run_cases(
+    baseline: &mut Outcome,
+    run_trial: &mut impl FnMut(Trial) -> Outcome,
+) -> Result<Option<String>, Box<Outcome>> {
+    let count = baseline.trial.case_count();
+    let selected = baseline.trial.case;
+    if count > 1 && selected >= count {
+        let played = selected % count;
+        return Ok(Some(format!(
+            "there is no case {selected}, so this run has played case {played}"
+        )));
+    }
+    if baseline.options.config.clock == Clock::Real || !baseline.trial.collects_candidates {
+        return Ok(None);
+    }
+    let mut is_omitted = vec![false; count];
+    let mut passed = Vec::new();
+    for case in 0..count {
+        if is_omitted[case] {
+            continue;
+        }
+        let trial = match case {
+            0 => &baseline.trial,
+            _ => &run_and_merge(baseline, run_trial, Trial { case, ..Trial::default() })?,
+        };
+        for &later in &trial.omitted_cases {
+            is_omitted[later] = true;
+        }
+        passed.extend(trial.is_whole);
+    }
+    let whole = passed.iter().filter(|&&is_whole| is_whole).count();
+    let summary = format!("all {} cases pass; {whole} of them were played whole", passed.len());
+    Ok((!passed.is_empty()).then_some(summary))
 }
 
 /// Runs a trial. If it passes, adds its cost, warnings and coverage to `baseline`.

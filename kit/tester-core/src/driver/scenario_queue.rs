@@ -1,16 +1,15 @@
-//! Iterates over a test's scripted scenarios. Each gets its own run, until one fails.
+//! Iterates over a test's scenario files. Each gets its own run, until one fails.
 
 use crate::report::outcome::ScenarioFile;
 use crate::run::locks::Shared;
 
 pub(crate) struct ScenarioQueue {
-    /// A scenario in Rust has no file.
-    files: Vec<Option<ScenarioFile>>,
+    files: Vec<ScenarioFile>,
     current: Shared<usize>,
 }
 
 impl ScenarioQueue {
-    pub(crate) fn new(files: Vec<Option<ScenarioFile>>) -> Self {
+    pub(crate) fn new(files: Vec<ScenarioFile>) -> Self {
         ScenarioQueue { files, current: Shared::new(0) }
     }
 
@@ -20,7 +19,7 @@ impl ScenarioQueue {
     }
 
     pub(super) fn file(&self) -> Option<ScenarioFile> {
-        self.files.get(self.current())?.clone()
+        self.files.get(self.current()).cloned()
     }
 
     /// Advances to the next scenario. After the last one, wraps around and returns false.

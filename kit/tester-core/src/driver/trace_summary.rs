@@ -98,7 +98,9 @@ pub(super) fn add_custom_report(context: &Context, outcome: &mut Outcome) {
         });
     // The location of a failed check says nothing about the code under test.
     failure.location.take_if(|_| outcome.finding.check.is_some());
-    outcome.finding.breach = account.to_violation(failure.time.as_nanos() as u64);
+    if let Some(breach) = account.to_violation(failure.time.as_nanos() as u64) {
+        outcome.finding.breach = Some(breach);
+    }
     let indent = if account.rule.is_some() { "  " } else { "" };
     if let Some(rule) = &account.rule {
         outcome.violation_lines.push(handbook::broken_sentence(rule, account.sentence));
@@ -143,6 +145,10 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
                 failed.warnings.retain(|warning| warning.subject != Warning::subject_of(symptom));
             }
             failed.run.notes = again.run.notes;
+            if again.trace_summary.is_some() {
+                // This custom report has the contents of the messages.
+                failed.trace_summary = again.trace_summary;
+            }
             failed.finding = again.finding;
             failed.violation_lines = again.violation_lines;
             failed.violation_details = again.violation_details;

@@ -65,12 +65,31 @@ impl Context {
     pub fn each_of<T: Copy>(&self, values: &[T]) -> T {
         let count = values.len();
         let first = labrt::rng().below(count as u64) as usize;
+        values[(first + self.select_case(count)) % count]
+    }
+
+    /// Returns which of `count` cases this run plays. It is 0 in the first run of a seed.
+    pub(crate) fn select_case(&self, count: usize) -> usize {
         self.trial().with(|trial| {
             // Each call uses one digit of the case's number, in base `count`.
-            let offset = trial.case / trial.case_count() % count;
+            let digit = trial.case / trial.case_count() % count;
             trial.choice_counts.push(count);
-            values[(first + offset) % count]
+            digit
         })
+    }
+
+    /// Leaves out a later one of the [cases](crate::scenario::test_cases), because this run has
+    /// shown that it does not apply to the code under test.
+    #[doc(hidden)]
+    pub fn omit_case(&self, index: usize) {
+        self.trial().with(|trial| trial.omitted_cases.push(index));
+    }
+
+    /// Makes a passing test print the number of its [cases](crate::scenario::test_cases). A case is
+    /// not whole if the code under test could not follow one of its steps.
+    #[doc(hidden)]
+    pub fn count_case(&self, is_whole: bool) {
+        self.trial().with(|trial| trial.is_whole = Some(is_whole));
     }
 
     /// Records whether a situation occurred. `dstest --coverage` counts the runs in which it did.

@@ -3,10 +3,11 @@
 use std::path::Path;
 
 use labrt::{Backtrace, Clock, Failure};
-use record::{Diagnosis, FailureKind, Finding, name};
+use record::{Diagnosis, FailureKind, Finding, Scope, name};
 
 use crate::report::function_names::with_functions;
 use crate::report::outcome::Outcome;
+use crate::report::parts::needed_part;
 use crate::rules::VIEW_CAVEAT;
 use crate::run::options::RunOptions;
 use crate::run::steps::is_under_test;
@@ -14,12 +15,18 @@ use crate::run::steps::is_under_test;
 /// A message with a long value keeps this many characters at each end.
 pub(super) const HEAD_TAIL_CHARS: usize = 200;
 
+/// A run with no more calls is as easy to read as a scenario. `init_query_5A` has two.
+const MAX_SHORT_RUN_RPCS: u64 = 20;
+
 /// Returns the diagnosis. A replay can improve it, for example by naming a request's sender.
 pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
     let finding = &outcome.finding;
     let sentence = match finding.kind {
         FailureKind::Todo => finding.waiting.first(),
-        _ => outcome.violation_lines.first().or(stuck_client(outcome).first()),
+        _ => {
+            let violation = outcome.violation_lines.first().or(outcome.broken_rule.as_ref());
+            violation.or(stuck_client(outcome).first())
+        }
     };
     let line = sentence.unwrap_or(&failure.message).lines().next().unwrap_or_default();
     let line = printing::without_middle(line.trim_end_matches(':'), HEAD_TAIL_CHARS);
@@ -34,6 +41,7 @@ pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
         }
     }
     diagnosis.sort_key = sort_key(outcome);
+    diagnosis.scope = scope(outcome);
     diagnosis.is_duplicate = outcome.duplicate_note.is_some();
     diagnosis
 }
@@ -103,6 +111,24 @@ pub(super) fn sort_key(outcome: &Outcome) -> Vec<u64> {
         outcome.run.stats.peak_threads as u64,
         outcome.totals.map_or(0, |totals| totals.rpcs),
     ]
+}
+
+/// Returns what decides between a small run and a long one. A failure without a scope keeps its
+/// place: a small case says no more about a `todo!`, a cost or a leak than any other test.
+pub(super) fn scope(outcome: &Outcome) -> Option<Scope> {
+    use FailureKind::{OutlivesKill, Todo, TooCostly, TooManyThreads};
+    let kind = outcome.finding.kind;
+    let is_short = outcome.totals.is_some_and(|totals| totals.rpcs <= MAX_SHORT_RUN_RPCS);
+    if matches!(kind, Todo | TooCostly | TooManyThreads | OutlivesKill)
+        || is_short && !outcome.is_scripted
+    {
+        return None;
+    }
+    Some(Scope {
+        is_small: outcome.is_scripted,
+        part: needed_part(&outcome.test),
+        is_about_safety: !kind.may_be_due_to_waits(),
+    })
 }
 
 /// Returns the rank of a kind in the list of causes, and its name there.

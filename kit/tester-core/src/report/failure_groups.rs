@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use labrt::Failure;
-use record::{FailureKind, name};
+use record::{FailureKind, Scope, name};
 
 use crate::report::diagnosis::{self, rank_and_label};
 use crate::report::layout::{Layout, Style};
@@ -56,9 +56,10 @@ impl PartialEq for Symptom {
 struct Group {
     cause: Cause,
     kind: FailureKind,
-    /// This field and the next one describe the first test, which gets the report.
+    /// This field and the next two describe the first test, which gets the report.
     headline: String,
     replay_command: String,
+    scope: Option<Scope>,
     /// The smallest key of its tests. The name makes it independent of the order in which they end.
     sort_key: (Vec<u64>, String),
     /// The command that may find a shorter form of the failure.
@@ -96,6 +97,7 @@ pub(crate) fn add(outcome: &Outcome) -> Option<String> {
             None => groups.push(new),
         }
         groups.sort_by(|one, other| one.sort_key.cmp(&other.sort_key));
+        Scope::put_small_first(groups, |group| group.scope);
         reference
     });
     if has_own_report { None } else { reference }
@@ -183,6 +185,7 @@ impl Group {
             kind: outcome.finding.kind,
             headline: diagnosis::headline_with_caveat(outcome, failure),
             replay_command: outcome.replay_command(),
+            scope: diagnosis::scope(outcome),
             sort_key: (diagnosis::sort_key(outcome), outcome.test.short_name().to_owned()),
             search_command: is_searchable
                 .then(|| format!("cargo lab search {}", outcome.test.package)),
@@ -197,7 +200,9 @@ impl Group {
         if self.tests.contains(&new.tests[0]) {
             return;
         }
-        if can_replace && new.sort_key < self.sort_key {
+        let is_simpler = Scope::precedes(new.scope, self.scope)
+            || new.sort_key < self.sort_key && !Scope::precedes(self.scope, new.scope);
+        if can_replace && is_simpler {
             new.deferred_outcome = self.deferred_outcome.take();
             std::mem::swap(self, &mut new);
         }

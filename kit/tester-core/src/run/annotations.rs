@@ -33,6 +33,9 @@ labrt::trace_events! {
     /// That function returns.
     Leave = "leave" {}
 
+    /// The thread now works for the client in `text`, or for none if that is empty.
+    Caller = "caller" {}
+
     /// Something that only a search shows, such as the result of a function.
     Detail = "detail" {}
 
@@ -95,6 +98,15 @@ pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> 
 pub fn trace_call<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOnce() -> T) -> T {
     let result = note_call(&text, call);
     note_detail(|| format!("{} ⇒ {result:?}", text()));
+    result
+}
+
+/// Runs `work`, whose calls have this name in reports in place of the thread's.
+#[doc(hidden)]
+pub fn note_caller<T>(name: &str, work: impl FnOnce() -> T) -> T {
+    trace::note(Caller {}, || name.to_owned());
+    let result = work();
+    trace::note(Caller {}, String::new);
     result
 }
 

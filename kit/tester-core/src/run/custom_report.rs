@@ -24,6 +24,16 @@ pub struct Account {
     pub lines: Vec<String>,
 }
 
+/// How many bytes of a list [`brief_message`] keeps.
+const LIST_BYTES: usize = 40;
+
+/// Formats the [content](labrpc::Payload::content) of a message as the steps of a report do. A long
+/// value keeps its part about `key`.
+pub fn brief_message(json: &str, key: Option<&str>) -> String {
+    let wanted = Vec::from_iter(key.map(str::to_owned));
+    story::shorten(&record::payload_text::message(json), LIST_BYTES, &wanted)
+}
+
 pub(crate) type Reporter = Box<dyn FnOnce() -> Account + Send>;
 
 impl Context {

@@ -50,7 +50,8 @@ pub fn test_own<L: Lab>(test: impl Fn()) {
     }
 }
 
-/// Runs a test that plays a scenario in Rust for each case, up to the first failure.
+/// Runs a test with a list of small cases, in their order and up to the first failure. Each case is
+/// a simulated run of its own, which `LAB_EDITS=case:N` selects by its index.
 ///
 /// # Panics
 ///
@@ -61,11 +62,20 @@ where
     F: Fn(&Context, C) + Send + Sync + 'static,
 {
     let name = TestName::current(std::any::type_name::<F>(), title);
-    let scenarios = Arc::new(ScenarioQueue::new(vec![None; cases.len()]));
-    let own = Arc::clone(&scenarios);
-    let body = Arc::new(move |context: &Context| play(context, cases[own.current()]));
-    let test = Test { scenarios: Some(scenarios), ..Test::new(name, body) };
+    let body = Arc::new(move |context: &Context| {
+        note_simulator(context);
+        play(context, cases[context.select_case(cases.len())]);
+    });
+    let test = Test { is_scripted: true, ..Test::new(name, body) };
     run_test(&test, &options(), must_run_serially(RunOptions::from_env()));
+}
+
+/// Says why a test ignores `LAB_CLOCK=real` and `LAB_SERVERS=processes`.
+fn note_simulator(context: &Context) {
+    if RunOptions::has_processes() || RunOptions::from_env().config.clock == Clock::Real {
+        context
+            .print("note: this test controls each step, so it runs in virtual time with threads");
+    }
 }
 
 /// Returns the folder of the caller's lab, from the top of the workspace.
@@ -151,8 +161,7 @@ pub(super) fn build_test(
     scripts: Vec<Script>,
     play: impl Fn(&Context, &Script) + Send + Sync + 'static,
 ) -> Test {
-    let files =
-        scripts.iter().map(|it| Some(ScenarioFile { path: it.name.clone(), seed: it.seed }));
+    let files = scripts.iter().map(|it| ScenarioFile { path: it.name.clone(), seed: it.seed });
     let scenarios = Arc::new(ScenarioQueue::new(files.collect()));
     let own = Arc::clone(&scenarios);
     let body = Arc::new(move |context: &Context| {
@@ -160,7 +169,7 @@ pub(super) fn build_test(
             play(context, script);
         }
     });
-    Test { scenarios: Some(scenarios), ..Test::new(name, body) }
+    Test { scenarios: Some(scenarios), is_scripted: true, ..Test::new(name, body) }
 }
 
 /// Returns the options of the environment, with the virtual clock.

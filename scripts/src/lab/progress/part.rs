@@ -32,6 +32,8 @@ pub(in crate::lab) struct Part {
     pub(super) points: Vec<f64>,
     /// The results of their simulated versions, which do not decide whether the part is done.
     pub(super) twins: Vec<TestHistory>,
+    /// The lab's torture tests that fail with the present code.
+    pub(super) failing_torture: Vec<TestHistory>,
 }
 
 pub(super) fn parts_of(
@@ -68,8 +70,19 @@ pub(super) fn parts_of(
                 }
             }
         }
+        let in_lab = batches.iter().filter(|it| it.package == package);
+        let failed = in_lab.clone().filter(|it| it.failed > 0).map(|it| name::leaf(&it.test));
+        let mut failing_torture = Vec::new();
+        for test in BTreeSet::from_iter(failed.filter(|it| name::tag(it) == Some(name::TORTURE))) {
+            let own = in_lab.clone().filter(|it| name::leaf(&it.test) == test);
+            let history = TestHistory::new(test.to_owned(), own, |it| sources.has(it, &folders));
+            if history.fails_now() {
+                failing_torture.push(history);
+            }
+        }
         parts.push(Part {
             twins,
+            failing_torture,
             lab,
             chapter: format!("book/src/labs/{}.md", edition.with_words(lab, part.chapter())).into(),
             state_view_hint: part.view(),

@@ -84,6 +84,7 @@ impl Part {
             tests: by_test.into_iter().map(total).collect(),
             points: Vec::new(),
             twins: Vec::new(),
+            failing_torture: Vec::new(),
             folders: Vec::new(),
             ..*self
         }

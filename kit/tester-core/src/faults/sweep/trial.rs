@@ -17,10 +17,15 @@ pub(crate) struct Trial {
     pub(crate) candidates: Candidates,
     /// Whether an earlier trial warned of a leak.
     pub(crate) has_leaked: bool,
-    /// Selects the results of [`each_of`](crate::Context::each_of). In case 0, the seed does.
+    /// Selects one of a test's [cases](crate::scenario::test_cases), or the results of
+    /// [`each_of`](crate::Context::each_of). In case 0, the seed selects these results.
     pub(crate) case: usize,
     /// The number of values in each of these calls so far.
     pub(crate) choice_counts: Vec<usize>,
+    /// The later cases that need no run.
+    pub(crate) omitted_cases: Vec<usize>,
+    /// Whether the run has played all steps of its case, if the test counts its cases.
+    pub(crate) is_whole: Option<bool>,
 }
 
 impl Trial {

@@ -88,6 +88,7 @@ fn is_summary_only(kind: &str) -> bool {
         || matches!(
             kind,
             "access"
+                | "caller"
                 | "detail"
                 | "enter"
                 | "leave"
