@@ -246,9 +246,9 @@ fn concurrent(ctx: &Context, make: MakeServer, net: Net) {
     let client = h.client(0);
     let table = Table::put(&client);
     let begin = Instant::now();
-    let change = |i| {
+    let change = |_| {
         let world = h.world();
-        h.context().spawn(format!("administrator {i}"), move || {
+        h.context().spawn("controller", move || {
             while begin.elapsed() < ms(2000) {
                 let (gid, controller) = (world.new_gid(), world.controller());
                 controller.init();

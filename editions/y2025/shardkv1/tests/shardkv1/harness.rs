@@ -36,6 +36,8 @@ mod ctrler;
 mod load;
 mod nodes;
 mod puts;
+#[doc(hidden)]
+pub(crate) mod small;
 mod table;
 
 use std::collections::BTreeMap;

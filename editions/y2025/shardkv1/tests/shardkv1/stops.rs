@@ -143,7 +143,7 @@ fn departed_group_X() {
         ));
         for stopped in old {
             ctx.set_limit(ctx.elapsed() + ROUND);
-            let resumed = ctx.spawn("administrator", move || stopped.resume());
+            let resumed = ctx.spawn("controller", move || stopped.resume());
             wait_for("an old controller to return", ms(60_000), || {
                 resumed.is_finished().then_some(())
             });

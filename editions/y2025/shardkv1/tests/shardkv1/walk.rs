@@ -78,10 +78,10 @@ fn random_walk_X() {
         let load = Load::start(&h, CLIENTS);
 
         let stop = Arc::new(AtomicBool::new(false));
-        let administrator = |i| {
+        let administrator = |_| {
             let (stopped, world, gids) = (Arc::clone(&stop), h.world(), gids.clone());
             let faults = faults.clone();
-            ctx.spawn(format!("administrator {i}"), move || {
+            ctx.spawn("controller", move || {
                 while !stopped.load(Relaxed) {
                     administer(&world, &gids);
                     faults.moved();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrt::sync::peek_at;
 use labrt::thread::{self, Process};
 use shardkv1::shardcfg::ShardConfig;
-use tester::{Helper, Links, Node, ensure, trace_call};
+use tester::{Helper, Links, Node, ensure, note_caller, trace_call};
 
 use super::breakpoint::Breakpoint;
 use super::ctrler::{Ctrler, controller};
@@ -29,7 +29,12 @@ fn newest_group(config: &ShardConfig) -> Gid {
     config.groups.keys().copied().max().unwrap_or(STORE)
 }
 
-/// A controller, and the steps of an administrator.
+/// Returns the verdict on a run in which controllers have carried out two changes with this number.
+pub(super) fn two_winners(num: u64) -> String {
+    format!("two different configurations have the number {num}, but only one may win (rule 6)")
+}
+
+/// A controller, and the changes that a test lets it make.
 pub(crate) struct Controller {
     ctrler: Ctrler,
     /// The threads that are in a method of `ctrler`, and all threads that they start.
@@ -37,7 +42,7 @@ pub(crate) struct Controller {
     links: Links,
     breakpoint: Arc<Breakpoint>,
     world: Arc<World>,
-    /// The name of the controller on the page that shows the history.
+    /// The name of the controller in reports.
     name: String,
 }
 
@@ -50,8 +55,8 @@ impl Controller {
             move |server: &str| watch.watch(&to.to(server), gid_of(server).unwrap_or(STORE));
         let store = make_end(&format!("{}0", prefix(STORE)));
         let process = Process::new();
-        let ctrler = process.run(|| controller(store, Arc::new(make_end)));
         let name = format!("controller {number}");
+        let ctrler = note_caller(&name, || process.run(|| controller(store, Arc::new(make_end))));
         Arc::new(Controller { ctrler, process, links, breakpoint, world, name })
     }
 
@@ -71,7 +76,7 @@ impl Controller {
 
     /// Returns the current configuration.
     pub(crate) fn query(&self) -> ShardConfig {
-        trace_call(|| "query()".to_owned(), || self.process.run(|| self.ctrler.query()))
+        self.run(|| trace_call(|| "query()".to_owned(), || self.ctrler.query()))
     }
 
     /// Changes the configuration.
@@ -93,7 +98,7 @@ impl Controller {
     fn explain_rivals(&self, config: &ShardConfig) {
         let group = newest_group(config);
         let mut evidence =
-            format!("one has group {group}, and its controller has sent requests to this group");
+            format!("one has group {group}, and {} has sent requests to this group", self.name);
         if let Some(put) = self.breakpoint.puts.with(|puts| puts.acted_on.take()) {
             evidence += &format!(
                 "\n    this controller continued although its {put} had the result Maybe (the \
@@ -105,11 +110,9 @@ impl Controller {
                 if !config.groups.contains_key(&newest_group(other))
                     && !other.groups.contains_key(&group)
                 {
-                    self.world.context.explain(format!(
-                        "two different configurations have the number {}, but only one may win \
-                         (rule 6):\n  - {rival}\n  - {evidence}",
-                        config.num
-                    ));
+                    let verdict = two_winners(config.num);
+                    let text = format!("{verdict}:\n  - {rival}\n  - {evidence}");
+                    self.world.context.explain_broken_rule(text);
                 }
             }
             all.push((evidence, config.clone()));
@@ -245,7 +248,12 @@ impl Controller {
     /// Runs a step, and shows it on the page of the history.
     fn step<T>(&self, text: &str, run: impl FnOnce() -> T) -> T {
         self.log(text);
-        self.world.context.step(&self.name, text, || self.process.run(run))
+        self.world.context.step(&self.name, text, || self.run(run))
+    }
+
+    /// Runs a method of the controller in its process, and under its name.
+    fn run<T>(&self, method: impl FnOnce() -> T) -> T {
+        note_caller(&self.name, || self.process.run(method))
     }
 }
 

@@ -1,0 +1,117 @@
+//! The cases of a test.
+//!
+//! Only a run shows which calls a controller makes. So a test has a case for each position that a
+//! call may have. An earlier case lists the calls, and omits the cases whose positions do not fit.
+//! This way the number of a case means the same for every solution, and its run needs no other.
+
+use std::fmt;
+
+use tester::Context;
+
+use super::{Call, Service};
+
+/// The number of calls of one function that the cases can disturb.
+const MAX_CALLS: usize = 24;
+
+/// A position among the calls of a change or a recovery.
+#[derive(Clone, Copy)]
+pub(crate) struct Point {
+    pub(crate) index: usize,
+    /// The number of the case that lists the calls.
+    listing: usize,
+    /// Decides from the earlier calls and the call itself whether this point is worth a case.
+    is_wanted: fn(&[Call], &Call) -> bool,
+}
+
+impl fmt::Display for Point {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "call {}", self.index + 1)
+    }
+}
+
+/// A case that lists the calls of a change or a recovery.
+#[derive(Clone, Copy)]
+pub(crate) struct Listing(usize);
+
+impl Listing {
+    /// Returns all points. A case with one of them runs only if its call exists and is wanted.
+    pub(crate) fn points(self, is_wanted: fn(&[Call], &Call) -> bool) -> Vec<Point> {
+        (0..MAX_CALLS).map(|index| Point { index, listing: self.0, is_wanted }).collect()
+    }
+}
+
+/// The steps of a case. They return the calls that the case lists.
+type Steps = Box<dyn Fn(&mut Service) -> Vec<Call> + Send + Sync>;
+
+pub(crate) struct Case {
+    sentence: String,
+    points: Vec<Point>,
+    has_snapshots: bool,
+    steps: Steps,
+}
+
+impl Case {
+    /// Lets the groups take a snapshot after each command.
+    pub(crate) fn with_snapshots(&mut self, has_snapshots: bool) {
+        self.has_snapshots = has_snapshots;
+    }
+}
+
+/// The cases of a test, simplest first.
+#[derive(Default)]
+pub(crate) struct Cases(Vec<Case>);
+
+impl Cases {
+    /// Adds a case that disturbs the calls at these points. `sentence` describes it in a report.
+    pub(crate) fn add(
+        &mut self,
+        sentence: String,
+        points: &[Point],
+        steps: impl Fn(&mut Service) + Send + Sync + 'static,
+    ) -> &mut Case {
+        let listing = self.add_listing(sentence, move |service| {
+            steps(service);
+            Vec::new()
+        });
+        let case = &mut self.0[listing.0];
+        case.points = points.to_vec();
+        case
+    }
+
+    /// Adds a case whose steps return the calls that later cases disturb.
+    pub(crate) fn add_listing(
+        &mut self,
+        sentence: String,
+        steps: impl Fn(&mut Service) -> Vec<Call> + Send + Sync + 'static,
+    ) -> Listing {
+        let steps = Box::new(steps);
+        self.0.push(Case { sentence, points: Vec::new(), has_snapshots: false, steps });
+        Listing(self.0.len() - 1)
+    }
+
+    pub(crate) fn numbers(&self) -> Vec<usize> {
+        (0..self.0.len()).collect()
+    }
+
+    pub(crate) fn play(&self, ctx: &Context, number: usize) {
+        let case = &self.0[number];
+        let mut service = Service::start(ctx, &case.sentence, case.has_snapshots);
+        let calls = (case.steps)(&mut service);
+        ctx.count_case(service.is_whole);
+        if calls.len() > MAX_CALLS {
+            ctx.warn(&format!(
+                "the controller makes {} calls, but the cases disturb only the first {MAX_CALLS}",
+                calls.len()
+            ));
+        }
+        for (later, case) in self.0.iter().enumerate() {
+            for Point { index, is_wanted, .. } in
+                case.points.iter().filter(|it| it.listing == number)
+            {
+                if !calls.get(*index).is_some_and(|call| is_wanted(&calls[..*index], call)) {
+                    ctx.omit_case(later);
+                }
+            }
+        }
+    }
+}
