@@ -36,20 +36,25 @@ pub struct Scope {
 }
 
 impl Scope {
-    /// Returns whether `small` is a small run that the user should read before the `long` one.
-    pub fn precedes(small: Option<Scope>, long: Option<Scope>) -> bool {
-        let (Some(small), Some(long)) = (small, long) else { return false };
+    /// Returns whether `small` is a small run that the user should read before the `other` one. Of
+    /// two small runs, that of the earlier part comes first.
+    pub fn precedes(small: Option<Scope>, other: Option<Scope>) -> bool {
+        let (Some(small), Some(other)) = (small, other) else { return false };
         small.is_small
-            && !long.is_small
-            && small.part <= long.part
-            && (small.is_about_safety || !long.is_about_safety)
+            && (small.part < other.part || small.part == other.part && !other.is_small)
+            && (small.is_about_safety || !other.is_about_safety)
     }
 
-    /// Finds the first of some sorted failures that precedes their first, and moves it there.
+    /// Moves a small run to the front of some sorted failures, if it precedes the first one.
     pub fn put_small_first<T>(failures: &mut [T], scope: impl Fn(&T) -> Option<Scope>) {
-        let first = failures.first().and_then(&scope);
-        if let Some(small) = failures.iter().position(|it| Scope::precedes(scope(it), first)) {
-            failures[..=small].rotate_right(1);
+        let mut first = 0;
+        for next in 1..failures.len() {
+            if Scope::precedes(scope(&failures[next]), scope(&failures[first])) {
+                first = next;
+            }
+        }
+        if first > 0 {
+            failures[..=first].rotate_right(1);
         }
     }
 }
@@ -71,5 +76,34 @@ impl Diagnosis {
             return self.sentence.clone();
         }
         format!("{} (at {})", self.sentence, self.places.join(", "))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A word has a size, a part, and `!` for safety, as in `sA!` and `lB`.
+    fn order(failures: &str) -> String {
+        let mut words = Vec::from_iter(failures.split(' '));
+        Scope::put_small_first(&mut words, |word| {
+            let part = word.chars().nth(1)?;
+            let is_small = word.starts_with('s');
+            Some(Scope { is_small, part, is_about_safety: word.ends_with('!') })
+        });
+        words.join(" ")
+    }
+
+    #[test]
+    fn a_small_run_comes_first_unless_it_needs_a_later_part_or_hides_a_safety_bug() {
+        for (sorted, expected) in [
+            ("lB lC sB", "sB lB lC"),
+            ("lC! sB! sA! sA", "sA! lC! sB! sA"),
+            ("lA sB", "lA sB"),
+            ("lB! sA", "lB! sA"),
+            ("? sA", "? sA"),
+        ] {
+            assert_eq!(order(sorted), expected);
+        }
     }
 }

@@ -210,6 +210,26 @@ fn of_several_tests_the_simplest_gets_the_report() {
 }
 
 #[test]
+#[expect(clippy::disallowed_types, reason = "stands in for libtest")]
+fn a_small_case_ends_the_output_unless_it_needs_a_later_part() {
+    if let Ok(name) = std::env::var("SMALL_TEST") {
+        run_failing_test("long_2B", |_| fail!(Disagreement, "two leaders"));
+        let play = |_: &Context, ()| fail!(WrongResult, "an old value");
+        let small = std::thread::Builder::new().name(name);
+        let small = small.spawn(move || tester::scenario::test_cases("Test", vec![()], play));
+        assert!(small.unwrap().join().is_err());
+        std::panic::resume_unwind(Box::new(()));
+    }
+    for (small, last) in [("small_2B", "small_2B"), ("small_2C", "long_2B")] {
+        let mut command = lab_command("a_small_case_ends_the_output");
+        let output = command.arg("filters::lab::my_votes").env("SMALL_TEST", small).output();
+        let output = String::from_utf8(output.unwrap().stderr).unwrap();
+        let (_, report) = output.rsplit_once("--- FAIL: ").expect(&output);
+        assert!(report.starts_with(last), "{output}");
+    }
+}
+
+#[test]
 fn a_torture_test_without_remarks_passes_silently() {
     if std::env::var_os("AS_LAB").is_some() {
         assert!(run_named_test("a_X", |_| {}) && run_named_test("b_2B", |_| {}));

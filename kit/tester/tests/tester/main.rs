@@ -5,6 +5,7 @@
 #![allow(non_snake_case)]
 
 mod bundles;
+mod cases;
 mod cluster;
 mod counter;
 mod crash_points;

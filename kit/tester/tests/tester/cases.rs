@@ -1,0 +1,77 @@
+//! Tests `test_cases`: one run for each case, their selection, and reports from a replay.
+
+use tester::programs::Account;
+use tester::scenario::test_cases;
+use tester::{ChildOutput, ChildTest, Context, fail};
+
+/// Case 0 omits case 2, and case 1 is not whole. The case that `WRONG_CASE` names fails.
+fn play(ctx: &Context, case: usize) {
+    if !labrt::replaying() {
+        printing::to_stderr(format!("plays {case}\n"));
+    }
+    if case == 0 {
+        ctx.omit_case(2);
+    }
+    ctx.count_case(case != 1);
+    let run = if labrt::replaying() { "replay" } else { "first run" };
+    ctx.tell_by(move || Account { lines: vec![format!("from the {run}")], ..Account::default() });
+    ctx.explain_in_replay();
+    assert!(std::env::var("WRONG_CASE") != Ok(case.to_string()), "case {case} is wrong");
+}
+
+fn run(variables: &[(&str, &str)]) -> Option<ChildOutput> {
+    let mut child = ChildTest::new();
+    for (name, value) in variables {
+        child = child.env(name, value);
+    }
+    child.run(|| test_cases("Test: cases", vec![0, 1, 2, 3, 4], play))
+}
+
+fn played(output: &ChildOutput) -> String {
+    output.stderr.lines().filter_map(|line| line.strip_prefix("plays ")).collect()
+}
+
+#[test]
+fn the_cases_run_in_order_and_are_counted() {
+    let Some(output) = run(&[("LAB_CLOCK", "real")]) else { return };
+    assert!(output.passed());
+    assert_eq!(played(&output), "0134");
+    output.assert_contains(&["all 4 cases pass; 3 of them were played whole", "in virtual time"]);
+}
+
+#[test]
+fn the_first_failure_ends_the_test_and_its_command_repeats_only_that_case() {
+    let Some(output) = run(&[("WRONG_CASE", "3")]) else { return };
+    assert_eq!(played(&output), "013");
+    output.assert_caught(&[&["case 3 is wrong"], &["from the replay"], &["LAB_EDITS=case:3 "]]);
+    let again = run(&[("WRONG_CASE", "3"), ("LAB_EDITS", "case:3")]).unwrap();
+    assert!(!again.passed());
+    assert_eq!(played(&again), "3");
+}
+
+#[test]
+fn a_number_without_a_case_is_reported() {
+    let Some(output) = run(&[("LAB_EDITS", "case:6")]) else { return };
+    output.assert_contains(&["there is no case 6, so this run has played case 1"]);
+}
+
+#[test]
+fn a_broken_rule_is_the_verdict_only_if_the_run_fails() {
+    let body = |ctx: &Context| {
+        ctx.explain_broken_rule("two have won".to_owned());
+        ctx.explain_broken_rule("three have won".to_owned());
+        if std::env::var_os("WAITS").is_some() {
+            fail!(NoProgress, "a client waits");
+        }
+    };
+    let Some(passed) = ChildTest::new().run(|| tester::test("Test", body)) else { return };
+    assert!(passed.passed() && !passed.stderr.contains("won"), "{}", passed.stderr);
+    let report = tempfile::NamedTempFile::new().unwrap();
+    let child = ChildTest::new().env("WAITS", "1").env("LAB_REPORT", report.path());
+    let failed = child.run(|| tester::test("Test", body)).unwrap();
+    failed.assert_caught(&[&["\n    two have won\n    later: a client waits\n"]]);
+    let line = std::fs::read_to_string(report.path()).unwrap();
+    for part in [r#""kind":"no_progress""#, r#""sentence":"two have won""#] {
+        assert!(line.contains(part), "{line}");
+    }
+}
