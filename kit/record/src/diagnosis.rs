@@ -45,16 +45,12 @@ impl Scope {
             && (small.is_about_safety || !other.is_about_safety)
     }
 
-    /// Moves a small run to the front of some sorted failures, if it precedes the first one.
+    /// Moves a small run to the front of some sorted failures, if it precedes all that it passes.
     pub fn put_small_first<T>(failures: &mut [T], scope: impl Fn(&T) -> Option<Scope>) {
-        let mut first = 0;
-        for next in 1..failures.len() {
-            if Scope::precedes(scope(&failures[next]), scope(&failures[first])) {
-                first = next;
-            }
-        }
-        if first > 0 {
-            failures[..=first].rotate_right(1);
+        let scopes = Vec::from_iter(failures.iter().map(scope));
+        let passes = |at: &usize| scopes[..*at].iter().all(|it| Scope::precedes(scopes[*at], *it));
+        if let Some(small) = (1..scopes.len()).rfind(passes) {
+            failures[..=small].rotate_right(1);
         }
     }
 }
@@ -99,7 +95,7 @@ mod tests {
         for (sorted, expected) in [
             ("lB lC sB", "sB lB lC"),
             ("lC! sB! sA! sA", "sA! lC! sB! sA"),
-            ("lA sB", "lA sB"),
+            ("lC lA sB", "lC lA sB"),
             ("lB! sA", "lB! sA"),
             ("? sA", "? sA"),
         ] {

@@ -74,6 +74,10 @@ impl Progress {
         let parts = parts_of(handout, root, &sources, &batches);
         let mut progress = Progress { parts, suites: Vec::new(), batches, sources, skipped };
         progress.collect_failed_twins();
+        let finished = progress.finished_part_count();
+        for Part { package, failing_torture, .. } in &mut progress.parts {
+            failing_torture.retain(|test| !progress.skipped.contains(package, test, finished));
+        }
         for first in first_parts(&progress.parts) {
             if first.is_finished() && !first.is_solved {
                 progress.suites.push(progress.torture_suite(handout.edition, root, first));

@@ -5,7 +5,7 @@ use labrt::{Clock, Generator};
 
 use crate::faults::sweep::{Injection, Trial};
 use crate::report::outcome::Outcome;
-use crate::report::warnings;
+use crate::report::{logging, warnings};
 use crate::run::options::{RunOptions, TrialBudget};
 use crate::run::output::Warning;
 
@@ -55,7 +55,13 @@ fn run_cases(
             "there is no case {selected}, so this run has played case {played}"
         )));
     }
-    if baseline.options.config.clock == Clock::Real || !baseline.trial.collects_candidates {
+    if baseline.is_scripted && RunOptions::edits().case.is_some() {
+        let is_partial = baseline.trial.is_whole == Some(false);
+        let remark = if is_partial { ", which could not be played whole" } else { "" };
+        return Ok(Some(format!("only case {selected}{remark}")));
+    }
+    let runs_all = baseline.is_scripted || baseline.trial.collects_candidates;
+    if count == 1 || !runs_all || baseline.options.config.clock == Clock::Real {
         return Ok(None);
     }
     let mut is_omitted = vec![false; count];
@@ -74,7 +80,10 @@ fn run_cases(
         passed.extend(trial.is_whole);
     }
     let whole = passed.iter().filter(|&&is_whole| is_whole).count();
-    let summary = format!("all {} cases pass; {whole} of them were played whole", passed.len());
+    let mut summary = format!("all {} cases pass; {whole} of them were played whole", passed.len());
+    if RunOptions::query().is_some() || logging::is_enabled(&baseline.options) {
+        summary += "\n  the details are those of case 0; LAB_EDITS=case:N selects a different one";
+    }
     Ok((!passed.is_empty()).then_some(summary))
 }
 

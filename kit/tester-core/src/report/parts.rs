@@ -7,6 +7,7 @@ use std::path::Path;
 use record::name;
 use toml::de::{DeTable, DeValue};
 
+use crate::run::locks::Once;
 use crate::run::test_name::TestName;
 
 /// Comes after each part.
@@ -15,26 +16,29 @@ const WHOLE_LAB: char = 'Z';
 /// The paths of the course's table in the repository and in a student's workspace.
 const COURSE_FILES: [&str; 2] = ["course/course.toml", "kit/course.toml"];
 
+static COURSE: Once<Option<DeValue<'static>>> = Once::new();
+
 /// Returns the letter of the last part that a test needs. If that is not known, the test counts as
 /// one that needs the whole lab.
 pub(super) fn needed_part(test: &TestName) -> char {
     let part = match name::tag(&test.path) {
         Some(tag) if tag != name::TORTURE => letter(tag),
-        _ => read_course().and_then(|course| {
+        _ => COURSE.get_or_init(read_course).as_ref().and_then(|course| {
             // A package such as `plain-tests` has one binary for each lab.
             let binary = crate::platform::self_path();
             let lab = slips::test_crate_name(&binary)?.replace('_', "-");
-            find_part(&course, &lab, test.short_name())
+            find_part(course, &lab, test.short_name())
         }),
     };
     part.unwrap_or(WHOLE_LAB)
 }
 
-fn read_course() -> Option<String> {
+fn read_course() -> Option<DeValue<'static>> {
     let read = |root: &Path| {
         COURSE_FILES.iter().find_map(|file| std::fs::read_to_string(root.join(file)).ok())
     };
-    std::env::current_dir().ok()?.ancestors().find_map(read)
+    let text = std::env::current_dir().ok()?.ancestors().find_map(read)?;
+    Some(DeValue::Table(DeTable::parse(text.leak()).ok()?.into_inner()))
 }
 
 /// Returns the letter in a tag such as `2C`, or in a list's name such as `2C-2025`.
@@ -43,8 +47,7 @@ fn letter(tag: &str) -> Option<char> {
 }
 
 /// Returns the part under which `course.toml` lists a torture test, or else the lab's last part.
-fn find_part(course: &str, lab: &str, test: &str) -> Option<char> {
-    let course = DeValue::Table(DeTable::parse(course).ok()?.into_inner());
+fn find_part(course: &DeValue<'_>, lab: &str, test: &str) -> Option<char> {
     let lab = course.get("labs")?.get_ref().get(lab)?.get_ref();
     let table = |key| lab.get(key).and_then(|it| it.get_ref().as_table()).into_iter().flatten();
     for (part, tests) in table("torture") {

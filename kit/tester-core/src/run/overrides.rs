@@ -39,7 +39,7 @@ pub struct Edits {
     /// The faults to inject into the workload.
     pub(crate) faults: Vec<Injection>,
     /// Which case to run, in a test that has several.
-    pub(crate) case: usize,
+    pub(crate) case: Option<usize>,
     /// Whether an unreliable network only delays messages.
     pub(crate) is_lossless: bool,
     /// The largest numbers of servers, clients and operations.
@@ -82,7 +82,7 @@ impl Edits {
                 ["fault", point, kind, steps] => {
                     edits.faults.push(Injection::parse(point, kind, steps)?);
                 }
-                ["case", case] => edits.case = case.parse().ok()?,
+                ["case", case] => edits.case = Some(case.parse().ok()?),
                 ["story"] => edits.is_summary_only = true,
                 ["sweep"] => edits.runs_all_trials = true,
                 ["lossless"] => edits.is_lossless = true,

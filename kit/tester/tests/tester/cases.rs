@@ -50,9 +50,16 @@ fn the_first_failure_ends_the_test_and_its_command_repeats_only_that_case() {
 }
 
 #[test]
-fn a_number_without_a_case_is_reported() {
-    let Some(output) = run(&[("LAB_EDITS", "case:6")]) else { return };
-    output.assert_contains(&["there is no case 6, so this run has played case 1"]);
+fn a_passing_test_says_which_cases_lab_edits_has_selected() {
+    for (edits, cases, line) in [
+        ("case:6", "1", "there is no case 6, so this run has played case 1"),
+        ("case:1", "1", "only case 1, which could not be played whole"),
+        ("servers:2", "0134", "all 4 cases pass"),
+    ] {
+        let Some(output) = run(&[("LAB_EDITS", edits)]) else { return };
+        assert_eq!(played(&output), cases);
+        output.assert_contains(&[line]);
+    }
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn add_single_moves(cases: &mut Cases) {
     cases.add(format!("shard {EMPTY_SHARD}, which has no keys, goes to group 2"), &[], |s| {
         let next = s.propose(&[EMPTY_SHARD], 2);
         s.change(&s.first_controller(), &next);
-        s.write(EMPTY_SHARD);
+        s.write(EMPTY_SHARD, 14);
     });
     cases.add(format!("{Away}, and the groups restart without snapshots"), &[], |s| {
         s.move_shard(&s.first_controller());
@@ -235,9 +235,9 @@ fn small_copies_X() {
 }
 
 fn add_copy_after(cases: &mut Cases, copied: Point, later_changes: usize, restarts: bool) {
-    let restart = restart_clause(restarts);
+    let restart = if restarts { ", and after a restart of the groups" } else { "" };
     let moment = MOMENTS[later_changes];
-    let sentence = format!("{Away}{restart}, and the controller's {copied} arrives again {moment}");
+    let sentence = format!("{Away}, and the controller's {copied} arrives again {moment}{restart}");
     let case = cases.add(sentence, &[copied], move |s| {
         let controller = s.first_controller();
         s.move_shard(&controller);
@@ -248,9 +248,9 @@ fn add_copy_after(cases: &mut Cases, copied: Point, later_changes: usize, restar
         if restarts {
             s.restart_groups();
         }
-        s.read(None);
+        s.read(14);
         s.send_copy(&calls, copied.index);
-        s.read(Some(if later_changes == 0 { 4 } else { 5 }));
+        s.read_after_copy(if later_changes == 0 { 4 } else { 5 });
         s.check(&controller);
     });
     case.with_snapshots(restarts);
@@ -316,7 +316,7 @@ fn add_crashes(cases: &mut Cases, change: Change, points: Vec<Point>, restarts: 
 
 /// Adds the case that lists the calls with which a controller completes a crashed one's change.
 fn list_recovery_calls(cases: &mut Cases) -> Listing {
-    let sentence = format!("while {Away}, the controller crashes after its first call to a group");
+    let sentence = format!("while {Away}, the controller crashes after its first write to a group");
     cases.add_listing(sentence, |s| {
         let next = Away.crash(s, Stop::AfterGroup);
         let calls = s.successor().calls();

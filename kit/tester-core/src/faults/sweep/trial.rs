@@ -34,7 +34,7 @@ impl Trial {
         let edits = RunOptions::edits();
         Trial {
             faults: edits.faults.clone(),
-            case: edits.case,
+            case: edits.case.unwrap_or(0),
             collects_candidates: edits.text.is_empty() || edits.runs_all_trials,
             ..Trial::default()
         }

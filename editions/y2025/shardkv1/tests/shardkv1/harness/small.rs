@@ -76,7 +76,7 @@ pub(crate) struct Service {
     controllers: Controllers,
     clerks: Clerks,
     /// Whether each fault has found its call. A controller may make fewer calls than in other runs.
-    is_whole: bool,
+    pub(crate) is_whole: bool,
     harness: Harness,
 }
 
@@ -104,7 +104,7 @@ impl Service {
         };
         service.start_groups(&[GID_1, 2]);
         service.store_first_config(&config(1, [GID_1; N_SHARDS]));
-        service.write(SECOND_SHARD);
+        service.write(SECOND_SHARD, 14);
         service.use_configuration();
         service
     }
@@ -163,9 +163,9 @@ impl Service {
         self.wait_for_leaders();
     }
 
-    /// Stops a group that has left, forever.
+    /// Stops a group that has left. If it joins again, it has new servers.
     pub(crate) fn switch_off(&mut self, gid: Gid) {
-        self.note(format!("group {gid} has left, and is switched off"));
+        self.note(format!("group {gid} has left, and is switched off until it joins again"));
         drop(self.wires.routes.with(|routes| routes.remove(&gid)));
         self.leaders.remove(&gid);
         self.harness.remove_group(gid);

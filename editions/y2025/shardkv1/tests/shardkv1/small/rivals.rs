@@ -61,8 +61,13 @@ impl Rival {
                 s.finish(&rival);
             }
             let controller = s.successor();
-            s.expect(&[next, &other]);
             s.finish(&rival);
+            if s.query().num < next.num {
+                // The old controller may have won with a lock, before it has stored anything.
+                s.is_whole = false;
+                s.finish(old);
+            }
+            s.expect(&[next, &other]);
             (controller, later_changes)
         } else {
             s.pause(old, Some(next).filter(|_| !recovers), stop);
@@ -88,7 +93,7 @@ fn is_any(_earlier: &[Call], _call: &Call) -> bool {
 }
 
 fn precedes_moves(earlier: &[Call], _call: &Call) -> bool {
-    !earlier.iter().any(Call::is_to_group)
+    !earlier.iter().any(Call::writes_to_group)
 }
 
 /// Accepts the calls that decide who wins. Before its first call, a controller has not begun.

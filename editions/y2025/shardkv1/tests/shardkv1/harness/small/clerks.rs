@@ -130,27 +130,28 @@ impl Service {
         });
     }
 
-    /// Writes a key of a shard that must be served.
+    /// Writes the first key of a shard that has no other put under way. `rule` demands a result.
     #[track_caller]
-    pub(crate) fn write(&mut self, shard: usize) {
-        self.write_by_rule(shard, 14);
-    }
-
-    /// Like [`write`](Self::write), for a shard that this rule demands to be served.
-    #[track_caller]
-    pub(super) fn write_by_rule(&mut self, shard: usize, rule: u32) {
+    pub(crate) fn write(&mut self, shard: usize, rule: u32) {
         let clerk = self.new_clerk("new clerk");
         self.put(&clerk, key_of(shard, 0), Stop::Never);
         self.demand(&clerk, rule);
     }
 
-    /// Reads the first key of [`SHARD`]. With a `rule`, only a late copy has arrived since the last
-    /// read, so a different result breaks that rule.
+    /// Reads the first key of [`SHARD`]. `rule` demands a result.
     #[track_caller]
-    pub(crate) fn read(&mut self, rule: Option<u32>) {
+    pub(crate) fn read(&mut self, rule: u32) {
         let clerk = self.new_clerk("new clerk");
-        self.get(&clerk, key_of(SHARD, 0), Stop::Never, rule);
-        self.demand(&clerk, rule.unwrap_or(14));
+        self.get(&clerk, key_of(SHARD, 0), Stop::Never, None);
+        self.demand(&clerk, rule);
+    }
+
+    /// Reads that key again, when only a late copy has arrived since. Any change breaks `rule`.
+    #[track_caller]
+    pub(crate) fn read_after_copy(&mut self, rule: u32) {
+        let clerk = self.new_clerk("new clerk");
+        self.get(&clerk, key_of(SHARD, 0), Stop::Never, Some(rule));
+        self.demand(&clerk, rule);
     }
 
     /// Begins a put whose reply is lost. The clerk repeats it when the other clerks next call.
@@ -181,10 +182,16 @@ impl Service {
         self.start_slow_clerk(Stop::BeforeGroup);
     }
 
-    /// Lets new and old clerks write and then read [`SHARD`]. They may have to wait, and each asks
-    /// a group only once. A shard that does not move must be served meanwhile.
+    /// Lets clerks call in the middle of a change. A shard that does not move must be served.
     #[track_caller]
     pub(crate) fn let_clerks_try(&mut self) {
+        self.try_moving_shard();
+        self.write(FIXED_SHARD, 8);
+    }
+
+    /// Lets new and old clerks write and then read [`SHARD`]. They may have to wait, and each asks
+    /// a group only once.
+    fn try_moving_shard(&mut self) {
         let once = Stop::BeforeRetry(Vec::new());
         let clerk = self.new_clerk("new clerk");
         self.put(&clerk, key_of(SHARD, 0), once.clone());
@@ -206,7 +213,6 @@ impl Service {
             self.get(&clerk, newest.clone(), once.clone(), None);
             self.let_wait(clerk);
         }
-        self.write_by_rule(FIXED_SHARD, 8);
     }
 
     fn let_wait(&mut self, clerk: Clerk) {
@@ -227,7 +233,7 @@ impl Service {
     pub(super) fn check_keys(&mut self) {
         self.finish_clerks();
         if !self.clerks.slow.is_empty() {
-            self.let_clerks_try();
+            self.try_moving_shard();
             self.finish_clerks();
         }
         let clerk = self.new_clerk("new clerk");

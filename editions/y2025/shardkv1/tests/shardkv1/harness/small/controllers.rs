@@ -53,7 +53,7 @@ pub(super) struct Controllers {
 
 impl Controllers {
     pub(super) fn new(wires: &Wires) -> Self {
-        let observer = Actor::new(wires, "observer", controller);
+        let observer = Actor::new(wires, "controller 0", controller);
         Controllers { living: Vec::new(), count: 0, observer, current: ShardConfig::default() }
     }
 
@@ -182,11 +182,11 @@ impl Service {
         };
         // A controller with several threads may have sent further requests.
         sleep(DELIVERY_TIME);
-        let article = if call.is_to_group() { "" } else { "the " };
+        let number = controller.calls().len() + 1;
         controller.note(&format!(
-            " {verb} before its {} to {article}{}",
-            call.method(),
-            call.callee()
+            " {verb} before call {number} (→ {} {})",
+            call.callee(),
+            call.method()
         ));
     }
 
@@ -238,8 +238,8 @@ impl Service {
     /// Returns the current configuration. Fails if it has changed without a higher number.
     #[track_caller]
     pub(crate) fn query(&mut self) -> ShardConfig {
-        let observer = &self.controllers.observer;
-        let found = observer.process.run(|| observer.inner.query());
+        let Actor { caller, process, inner } = &self.controllers.observer;
+        let found = note_caller(&caller.name, || process.run(|| inner.query()));
         let before = std::mem::replace(&mut self.controllers.current, found.clone());
         if found != before && found.num <= before.num {
             self.wires.journal.with(Journal::blame_controllers);
@@ -297,7 +297,7 @@ impl Service {
         let controller = self.successor();
         if self.query().num < next.num {
             // Unless the change has begun, the shard is still served.
-            self.write_by_rule(SHARD, 7);
+            self.read(7);
             self.run(&controller, Some(next));
         }
         self.expect(&[next]);
@@ -312,6 +312,6 @@ impl Service {
         let next = self.propose_move();
         self.run(controller, Some(&next));
         self.expect(&[&next]);
-        self.read(None);
+        self.read(14);
     }
 }

@@ -122,7 +122,7 @@ impl Journal {
         call: &Call,
         loss: Option<Loss>,
     ) -> usize {
-        if let Some(proposal) = job.proposal.filter(|(_, gid)| *gid == call.gid)
+        if let Some(proposal) = job.proposal.filter(|(_, gid)| *gid == call.gid && !call.is_get())
             && self.winners.iter().all(|(_, known)| *known != proposal)
         {
             self.winners.push((caller.to_owned(), proposal));

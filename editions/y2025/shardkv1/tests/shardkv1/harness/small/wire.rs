@@ -45,6 +45,11 @@ impl Call {
         self.method() == "Get"
     }
 
+    /// Returns whether this is a step of a move, or a put. A get may only look for the leader.
+    pub(crate) fn writes_to_group(&self) -> bool {
+        self.is_to_group() && !self.is_get()
+    }
+
     /// Returns the name of the method without its service.
     pub(super) fn method(&self) -> &str {
         self.method.rsplit('.').next().unwrap_or_default()
@@ -68,9 +73,9 @@ pub(crate) enum Stop {
     Never,
     /// Before the call with this index.
     Before(usize),
-    /// Before the first call to a group.
+    /// Before the first write to a group.
     BeforeGroup,
-    /// Before the call that follows the first call to a group.
+    /// Before the call that follows the first write to a group.
     AfterGroup,
     /// Before a call to a group that it has already asked, and that is then in the list.
     BeforeRetry(Vec<Gid>),
@@ -78,7 +83,7 @@ pub(crate) enum Stop {
     RequestLost(usize),
     /// After the call with this index, whose reply is lost.
     ReplyLost(usize),
-    /// After the first call to a group, whose reply is lost.
+    /// After the first write to a group, whose reply is lost.
     GroupReplyLost,
 }
 
@@ -97,8 +102,8 @@ impl State {
     fn must_hold(&self, call: &Call) -> bool {
         match &self.stop {
             Stop::Before(index) => self.calls.len() >= *index,
-            Stop::BeforeGroup => call.is_to_group(),
-            Stop::AfterGroup => self.calls.iter().any(Call::is_to_group),
+            Stop::BeforeGroup => call.writes_to_group(),
+            Stop::AfterGroup => self.calls.iter().any(Call::writes_to_group),
             Stop::BeforeRetry(asked) => asked.contains(&call.gid),
             _ => false,
         }
@@ -109,7 +114,7 @@ impl State {
         let loss = match &mut self.stop {
             Stop::RequestLost(index) if *index == self.calls.len() => Some(Loss::Request),
             Stop::ReplyLost(index) if *index == self.calls.len() => Some(Loss::Reply),
-            Stop::GroupReplyLost if call.is_to_group() => Some(Loss::Reply),
+            Stop::GroupReplyLost if call.writes_to_group() => Some(Loss::Reply),
             Stop::BeforeRetry(asked) if call.is_to_group() => {
                 asked.push(call.gid);
                 None
