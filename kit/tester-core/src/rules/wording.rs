@@ -59,10 +59,10 @@ pub(super) fn lines(rule: &str, broken: &Violation, doubts_request: bool) -> Vec
 fn observation(Violation { text, blame, origin, .. }: &Violation) -> String {
     let name = format!("S{}", origin.server_id);
     let mut words = Vec::from_iter(text.split(' ').map(str::to_owned));
-    match words.iter_mut().find(|word| matches!(word.as_str(), "it" | "its")) {
+    match words.iter_mut().find(|word| matches!(word.as_str(), "it" | "it," | "its")) {
         _ if *blame == Blame::RuleOnly => {}
-        Some(word) if word == "it" => *word = name,
-        Some(word) => *word = name + "'s",
+        Some(word) if word == "its" => *word = name + "'s",
+        Some(word) => *word = word.replace("it", &name),
         None => words.insert(0, format!("on {name},")),
     }
     words.join(" ")

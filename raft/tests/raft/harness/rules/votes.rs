@@ -112,28 +112,50 @@ pub(super) fn a_vote_is_for_a_candidate_of_its_term(
     )))
 }
 
-pub(super) fn a_vote_is_for_a_log_as_new(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
+/// A candidate may repeat its request with its present log, so its newest log in the term counts.
+pub(super) fn a_vote_is_for_a_log_as_new(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
     let Some(((before, after), candidate)) = step.change().zip(new_vote(step)) else {
         return Ok(());
     };
-    let Some(candidacy) = memory.servers[candidate].candidacies.get(&after.term) else {
+    let Some(&(term, index)) = memory.servers[candidate].newest_logs.get(&after.term) else {
         return Ok(());
     };
-    // Each of the two steps may also have changed its log.
-    let theirs = [candidacy.after()].into_iter().chain(candidacy.before());
-    let theirs = theirs.max_by_key(|view| view.recency()).expect("a step has a view");
+    // The step may also have changed the voter's log.
     let ours = before.recency().min(after.recency());
-    if theirs.recency() >= ours || memory.has_led(candidate, after.term) {
+    if (term, index) >= ours
+        || memory.has_led(candidate, after.term)
+        || !servers.is_known(candidate)
+    {
         return Ok(());
     }
-    let (index, term) = theirs.last();
     Err(with_log(
         step,
         format!(
-            "it votes for S{candidate}, whose log is older than its own: the log of S{candidate} \
-             ends with entry {index} of term {term}"
+            "it votes for S{candidate}, whose log is older than its own: in term {}, the newest \
+             log of S{candidate} ends with entry {index} of term {term}",
+            after.term
         ),
     ))
+}
+
+/// One step may hide a whole election, so the leader is wrong only if it lacks the votes.
+pub(super) fn a_leader_steps_down_in_a_later_term(
+    memory: &Memory,
+    step: &Step,
+    servers: &Servers,
+) -> Verdict {
+    let Some((before, after)) = step.change() else { return Ok(()) };
+    if !before.is_leader || a_leader_has_a_majority(memory, step, servers).is_ok() {
+        return Ok(());
+    }
+    Err(step.broke(format!(
+        "it, the leader of term {}, enters term {} and still leads",
+        before.term, after.term
+    )))
 }
 
 pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
