@@ -24,6 +24,7 @@ mod player;
 mod random_commands;
 mod random_search;
 mod script;
+mod script_writer;
 mod test_runner;
 #[cfg(test)]
 mod tests;
@@ -43,6 +44,8 @@ pub use pending_messages::Messages;
 pub use random_commands::Moves;
 #[doc(hidden)]
 pub use record::frame::{Entry, Party, Status};
+#[doc(hidden)]
+pub use script_writer::ScriptWriter;
 #[doc(hidden)]
 pub use test_runner::test_cases;
 pub use test_runner::{test_own, test_text};

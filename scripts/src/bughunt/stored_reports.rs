@@ -108,6 +108,10 @@ fn stable_word(word: &str) -> String {
     if word.starts_with('/') && word.ends_with(".html") {
         return "FILE.html".to_owned();
     }
+    // A test has saved this script in the build folder, which need not be in the workspace.
+    if word.contains("target/scenarios/") {
+        return "FILE.scenario".to_owned();
+    }
     let suffix = if word.contains(".scenario:") { ".scenario:" } else { ".rs:" };
     let Some((file, mut rest)) = word.split_once(suffix) else { return word.to_owned() };
     let file = if file.starts_with('/') { file.rsplit('/').next().unwrap_or(file) } else { file };

@@ -101,6 +101,13 @@ impl Stage {
         }
     }
 
+    /// Sets the hint for a [`call`](Self::call) of this server that does not return. A crash
+    /// removes it.
+    #[doc(hidden)]
+    pub fn hint_if_blocked(&self, server: usize, hint: Option<String>) {
+        self.blocked_hints.with(|hints| hints[server] = hint);
+    }
+
     /// Fails the test because a direct call of a server does not return.
     pub(super) fn fail_blocked(&self, server: usize, method: &str) -> ! {
         let threads = thread::threads_of(server);
@@ -110,6 +117,9 @@ impl Stage {
         self.suspect(server, holder);
         for thread in threads {
             self.context.explain(thread.text);
+        }
+        if let Some(hint) = self.blocked_hints.with(|hints| hints[server].take()) {
+            self.context.hint(hint);
         }
         let why = format!("`{method}` of S{server} does not return while the messages wait");
         self.fail(finding!(Deadlock { servers: [server] }), &why)

@@ -56,12 +56,11 @@ impl Script {
         forms: &[&str],
         clients: usize,
     ) -> Result<Self, Invalid> {
-        let forms = [forms, &[SERVERS_PATTERN, SEED_PATTERN]].concat();
         let mut script = Script { name: name.to_owned(), ..Script::default() };
         for (number, line) in (1..).zip(record::scenario::lines(text)) {
             let words = record::scenario::words(line);
             if !words.is_empty() {
-                let added = script.add(number, &words, &forms, clients);
+                let added = script.add(number, &words, forms, clients);
                 added.map_err(|message| Invalid { line: number, message })?;
             }
         }
@@ -105,7 +104,8 @@ impl Script {
         Ok(())
     }
 
-    fn add(
+    /// Parses the words of a line, and appends it.
+    pub(super) fn add(
         &mut self,
         number: usize,
         words: &[&str],
@@ -120,7 +120,8 @@ impl Script {
             return Err(format!("a scenario has at most {MAX_COMMANDS} commands"));
         }
         let parties = PartyCounts { servers: self.servers().unwrap_or(MAX_SERVERS), clients };
-        let (command_index, arguments) = parser::parse(forms, words, parties)?;
+        let forms = [forms, &[SERVERS_PATTERN, SEED_PATTERN]].concat();
+        let (command_index, arguments) = parser::parse(&forms, words, parties)?;
         match (forms[command_index], self.servers()) {
             (SEED_PATTERN, None) => self.seed = Some(arguments.number),
             (SEED_PATTERN, Some(_)) => return Err("`seed` must come before `servers`".into()),
