@@ -177,6 +177,20 @@ def unfinished_code(page, root):
         page.expect("#output", MARKUP)
 
 
+def slow_service(page: Page, root: pathlib.Path) -> None:
+    applied_by_s1 = "#logs tr:nth-child(3) td.applied"
+    with serve(page, root, "raft"):
+        page.type("elect S0 by S1 S2")
+        page.choose("S1", "Pause its service")
+        page.type("start S0 a b c")
+        page.type("run 300ms")
+        page.choose("S1", "Let its service take one message")
+        page.expect("#S1", "service paused")
+        assert page.texts(applied_by_s1) == ["1 a"]
+        page.choose("S1", "Resume its service")
+        assert page.texts(applied_by_s1) == ["1 a", "1 b", "1 c"]
+
+
 def paxos(page, _):
     with serve(page, KIT, "paxos"):
         page.choose("S0", "Propose a value")
@@ -213,7 +227,8 @@ def recording(page, root):
 
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
-    flows = {it.__name__: it for it in [lost_entry, keyboard, messages, unfinished_code, paxos, kvraft1, recording]}
+    in_order = [lost_entry, keyboard, messages, slow_service, unfinished_code, paxos, kvraft1, recording]
+    flows = {it.__name__: it for it in in_order}
     with contextlib.closing(Page()) as page:
         for name in sys.argv[2:] or flows:
             try:

@@ -29,16 +29,38 @@ fn a_partitioned_leader_loses_its_entry() {
 
 #[test]
 fn a_server_offers_only_the_actions_that_apply() {
-    let frame = frame_after("elect S0 by S1;start S0 a;run 300ms;snapshot S1;crash S2");
+    let frame = frame_after("elect S0 by S1;start S0 a;run 300ms;snapshot S1;pause S1;crash S2");
     for (verb, expected) in [
         ("start", [true, false, false]),
         ("timeout", [false, true, false]),
         ("snapshot", [true, false, false]),
+        ("pause", [true, false, false]),
+        ("take", [false, true, false]),
+        ("resume", [false, true, false]),
         ("crash", [true, true, false]),
         ("restart", [false, false, true]),
     ] {
         let offered = [0, 1, 2].map(|server| frame.contains(&format!("\"{verb} S{server}")));
         assert_eq!(offered, expected, "{verb}: {frame}");
+    }
+}
+
+#[test]
+fn a_paused_service_takes_only_what_the_script_allows() {
+    let paused = "elect S0 by S1;pause S1;start S0 a b c;run 300ms";
+    // S0 and S2 have applied all three commands.
+    for (commands, applied, is_paused) in [
+        ("show", 6, true),
+        ("take S1", 7, true),
+        ("take S1;take S1;run 300ms", 8, true),
+        ("take S1;resume S1", 9, false),
+        ("take S1;crash S1", 7, false),
+        ("restart S1;run 300ms", 9, false),
+        ("resume S1;take S1;start S0 d;run 300ms", 11, true),
+    ] {
+        let frame = frame_after(&format!("{paused};{commands}"));
+        assert_eq!(frame.matches(r#""status":"applied""#).count(), applied, "{commands}: {frame}");
+        assert_eq!(frame.contains("service paused"), is_paused, "{commands}: {frame}");
     }
 }
 

@@ -96,6 +96,11 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
         ("snapshot_replaces_log", "raft-2d:1"),
         ("snapshot_keeps_entries", "raft-2d:6"),
         ("late_snapshot", "raft-2d:5"),
+        ("rejected_heartbeats", "raft-2a:20"),
+        ("lost_snapshot", "lost-snapshot-counts"),
+        ("overtaken_snapshot", "applier-misses-snapshot"),
+        ("slow_service", "applier-misses-snapshot"),
+        ("slow_service", "second-snapshot-is-skipped"),
     ] {
         check(
             run(&format!("{test}_X --dev -n 20 -o logs/{test}"), bug, ""),
