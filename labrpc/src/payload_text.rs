@@ -1,6 +1,6 @@
 //! Formats a message as truncated JSON, for the trace of a recorded run.
 
-mod none_detector;
+mod adapter;
 
 use std::cell::Cell;
 use std::io::{self, Write};
@@ -10,7 +10,8 @@ use serde::Serialize;
 use serde_json::Serializer;
 use serde_json::ser::Formatter;
 
-use self::none_detector::NoneDetector;
+use self::adapter::Adapter;
+use crate::values::{MAX_VALUE_BYTES, Values};
 
 /// The maximum length of a description. A snapshot can be megabytes long.
 const MAX_BYTES: usize = 8000;
@@ -21,22 +22,48 @@ const MAX_BRIEF_BYTES: usize = 1600;
 /// The number of characters that a long string keeps at each end. Appends change only the end.
 const HEAD_TAIL_CHARS: usize = 2000;
 
+/// What the serializer, the formatter and the writer of one description share.
+struct Shared<'a> {
+    /// Whether the next `null` is a `None`.
+    is_none: Cell<bool>,
+    /// The size limit of the description.
+    max_bytes: Cell<usize>,
+    values: Option<&'a Values>,
+}
+
+impl<'a> Shared<'a> {
+    fn new(max_bytes: usize, values: Option<&'a Values>) -> Self {
+        Shared { is_none: Cell::new(false), max_bytes: Cell::new(max_bytes), values }
+    }
+
+    /// Returns the JSON of a value, and whether it is complete.
+    fn to_json<T: Serialize + ?Sized>(&self, value: &T) -> (String, bool) {
+        let mut out = BoundedWriter(Vec::new(), &self.max_bytes);
+        let mut json = Serializer::with_formatter(&mut out, ReadableFormatter(self));
+        let is_whole = value.serialize(Adapter(&mut json, self)).is_ok();
+        (String::from_utf8_lossy(&out.0).into_owned(), is_whole)
+    }
+}
+
 /// Formats a value as JSON. Truncated output ends with a hash of `encoded`, and `...`.
 pub(crate) fn describe<T: Serialize + ?Sized>(value: &T, encoded: &[u8], is_brief: bool) -> String {
-    let mut out = BoundedWriter(Vec::new(), if is_brief { MAX_BRIEF_BYTES } else { MAX_BYTES });
-    let is_none = Cell::new(false);
-    let mut json = Serializer::with_formatter(&mut out, ReadableFormatter(&is_none));
-    let is_whole = value.serialize(NoneDetector(&mut json, &is_none)).is_ok();
-    let text = String::from_utf8_lossy(&out.0);
-    if is_whole { text.into_owned() } else { format!("{text}{}...", short_hash(encoded)) }
+    let max_bytes = if is_brief { MAX_BRIEF_BYTES } else { MAX_BYTES };
+    let (text, is_whole) = Shared::new(max_bytes, Values::current().as_ref()).to_json(value);
+    if is_whole { text } else { format!("{text}{}...", short_hash(encoded)) }
+}
+
+/// Formats a value as JSON, unless it is too long. A truncated value could not be part of another.
+pub(crate) fn whole_json<T: Serialize + ?Sized>(value: &T, values: &Values) -> Option<String> {
+    let (text, is_whole) = Shared::new(MAX_VALUE_BYTES, Some(values)).to_json(value);
+    is_whole.then_some(text)
 }
 
 /// A buffer and its size limit. Writes fail once it is full, which aborts the serialization.
-struct BoundedWriter(Vec<u8>, usize);
+struct BoundedWriter<'a>(Vec<u8>, &'a Cell<usize>);
 
-impl Write for BoundedWriter {
+impl Write for BoundedWriter<'_> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        match self.1 - self.0.len() {
+        match self.1.get() - self.0.len() {
             0 => Err(io::ErrorKind::StorageFull.into()),
             room => self.0.write(&bytes[..bytes.len().min(room)]),
         }
@@ -47,18 +74,31 @@ impl Write for BoundedWriter {
     }
 }
 
-/// The flag says that the next `null` is a `None`.
-struct ReadableFormatter<'a>(&'a Cell<bool>);
+struct ReadableFormatter<'a>(&'a Shared<'a>);
 
 impl Formatter for ReadableFormatter<'_> {
     /// JSON has only `null` for `None` and `()`. One space after it marks `None`, and two mark
     /// `()`. Reports read the spaces, and JSON parsers ignore them.
     fn write_null<W: ?Sized + Write>(&mut self, out: &mut W) -> io::Result<()> {
-        out.write_all(if self.0.take() { b"null " } else { b"null  " })
+        out.write_all(if self.0.is_none.take() { b"null " } else { b"null  " })
     }
 
     fn write_byte_array<W: ?Sized + Write>(&mut self, out: &mut W, bytes: &[u8]) -> io::Result<()> {
-        write!(out, "\"{}\"", with_hashed_middle(&printing::readable(bytes), HEAD_TAIL_CHARS))
+        let Shared { max_bytes, values, .. } = self.0;
+        let Some(json) = values.and_then(|values| values.json(bytes)) else {
+            let text = with_hashed_middle(&printing::readable(bytes), HEAD_TAIL_CHARS);
+            return write!(out, "\"{text}\"");
+        };
+        // A large shard must keep all its keys, and must not displace the fields after it.
+        if json.len() > HEAD_TAIL_CHARS && max_bytes.get() == MAX_BYTES {
+            max_bytes.set(MAX_BYTES + json.len());
+        }
+        // The space marks an encoded value. Otherwise reports would name a call after the enum in
+        // its command, as in `Accept(Put)`.
+        if json.starts_with("{\"") {
+            out.write_all(b" ")?;
+        }
+        out.write_all(json.as_bytes())
     }
 
     fn write_string_fragment<W: ?Sized + Write>(

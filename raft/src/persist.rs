@@ -9,12 +9,22 @@
 
 use bytes::Bytes;
 use labrt::storage::Persister;
+use serde::Serialize;
 
 use crate::log::{Entry, Log, Position};
 
 /// The saved state: Figure 2's `currentTerm` and `votedFor`, the last entry that
 /// the snapshot covers, and the entries after it.
 type SavedState = (u64, Option<u64>, Position, Vec<Entry>);
+
+/// The beginning of the saved state. A failure report shows it with these names.
+#[derive(Serialize)]
+struct Head {
+    term: u64,
+    voted_for: Option<u64>,
+    base: Position,
+    entries: u64,
+}
 
 /// The persistent state of one server.
 #[derive(Debug)]
@@ -82,7 +92,8 @@ impl Durable {
         // The entries follow the head as an encoded list. Such a list begins with its
         // length, so the head ends with the number of entries.
         let voted_for = self.voted_for.map(|server| server as u64);
-        let head = (self.term, voted_for, self.log.base(), self.log.len() as u64);
+        let entries = self.log.len() as u64;
+        let head = Head { term: self.term, voted_for, base: self.log.base(), entries };
         self.head.clear();
         labrpc::codec::encode_onto(&mut self.head, &head);
         let new = self.log.entries_from(self.log.base().index + 1 + self.stable.entries as u64);

@@ -210,6 +210,12 @@ impl Persister {
         self.saved.peek(|saved| (saved.raft_state_size(), saved.snapshot.len()))
     }
 
+    /// Returns the head, the log and the snapshot, like [`peek_sizes`](Self::peek_sizes).
+    #[doc(hidden)]
+    pub fn peek_parts(&self) -> Option<[Vec<u8>; 3]> {
+        self.saved.peek(|saved| [saved.head.clone(), saved.log.to_vec(), saved.snapshot.to_vec()])
+    }
+
     /// Whether the saved Raft state contains these bytes, for a report. Does not wait
     /// and has no effect on the run. Returns `None` during a save.
     pub fn peek_contains(&self, bytes: &[u8]) -> Option<bool> {

@@ -27,7 +27,9 @@ pub(crate) mod history;
 pub(crate) mod kind;
 pub(crate) mod recorder;
 
+use std::any::Any;
 use std::panic::Location;
+use std::sync::Arc;
 
 use crate::sim;
 
@@ -68,6 +70,18 @@ pub fn keep_brief(bytes: u64) {
 pub fn is_brief(bytes: u64) -> bool {
     let Some(left) = sim::current().map(|sim| &sim.truncation_budget) else { return false };
     left.replace(left.get().saturating_sub(bytes)) > bytes
+}
+
+/// Stores a value that all threads of this simulation can read with [`attachment`].
+#[doc(hidden)]
+pub fn attach(value: Arc<dyn Any + Send + Sync>) {
+    sim::current().inspect(|sim| *sim.attachment.borrow_mut() = Some(value));
+}
+
+/// Returns a copy of the [attached](attach) value, if it has this type.
+#[doc(hidden)]
+pub fn attachment<T: Any + Clone>() -> Option<T> {
+    sim::current()?.attachment.borrow().as_ref()?.downcast_ref().cloned()
 }
 
 /// Sends an event with a text to the recorder, if the run has one. The event is not part of the

@@ -121,6 +121,13 @@ impl<'a> Value<'a> {
     }
 }
 
+/// Returns whether a value is an encoded struct or map, such as `{term=1, "a"=2}`, and not a set.
+fn is_encoded_map(value: &str) -> bool {
+    let Some(inner) = value.strip_prefix('{') else { return false };
+    let mut signs = top_level_bytes(inner).filter(|it| matches!(it.1, b'=' | b','));
+    signs.next().is_some_and(|(_, sign)| sign == b'=')
+}
+
 fn child_path(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
@@ -235,6 +242,7 @@ impl Changes {
                 }
             }
             _ if old.len().max(new.len()) <= MAX_INLINE_LEN => self.push_value(path, old, new),
+            _ if is_encoded_map(old) || is_encoded_map(new) => self.push_value(path, old, new),
             (Value::List(a, olds), Value::List(b, news)) if a == b => {
                 self.diff_seq(field_name(path), &olds, &news, new.chars().next_back(), depth);
             }

@@ -212,6 +212,9 @@ pub enum WriteRole {
     Repeated,
     /// The result has its effect, although a put began after it had returned.
     Late,
+    /// The result has its effect, although it returned an error.
+    #[doc(hidden)]
+    Rejected,
 }
 
 /// An invariant violation, and the step that caused it.

@@ -2,6 +2,7 @@
 //! unoptimised `story` crate.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use printing::{readable, short_hash};
 
@@ -134,15 +135,16 @@ fn format_string(text: &str, has_bytes: bool, ids: &mut Ids) -> (usize, String) 
 /// Decodes the escapes in a byte string's `Debug` output.
 fn unescape(text: &str) -> Option<Vec<u8>> {
     let mut rest = text.as_bytes();
-    let mut bytes = Vec::new();
+    let mut bytes = Vec::with_capacity(rest.len());
     while !rest.is_empty() {
         let (byte, length) = match *rest {
             [b'\\', b'x', high, low, ..] => {
-                (u8::from_str_radix(str::from_utf8(&[high, low]).ok()?, 16).ok()?, 4)
+                ((char::from(high).to_digit(16)? * 16 + char::from(low).to_digit(16)?) as u8, 4)
             }
+            [b'\\', b'0', ..] => (0, 2),
             [b'\\', escape, ..] => {
-                let index = b"nrt0".iter().position(|&known| known == escape);
-                (index.map_or(escape, |index| b"\n\r\t\0"[index]), 2)
+                let index = b"nrt".iter().position(|&known| known == escape);
+                (index.map_or(escape, |index| b"\n\r\t"[index]), 2)
             }
             _ => (rest[0], 1),
         };
@@ -152,13 +154,48 @@ fn unescape(text: &str) -> Option<Vec<u8>> {
     Some(bytes)
 }
 
-/// If a text begins with raw bytes as a list, returns its length and its plain form. The list may
-/// be cut off.
-fn format_byte_list(before: &str, text: &str, ids: &mut Ids) -> Option<(usize, String)> {
+/// Replaces the bytes in a server's description by their values, where `json_of` knows them.
+#[doc(hidden)]
+pub fn with_values(mut text: &str, json_of: &dyn Fn(&[u8]) -> Option<Arc<str>>) -> String {
+    let mut shown = String::with_capacity(text.len());
+    while let Some(at) = find_byte(text, |byte| matches!(byte, b'[' | b'"')) {
+        let (before, rest) = text.split_at(at);
+        let mut length = string_at(rest).map_or(1, str::len);
+        let mut json = None;
+        if length > 1 && before.ends_with('b') {
+            json = unescape(&rest[1..length - 1]).and_then(|bytes| json_of(&bytes));
+        } else if rest.starts_with('[')
+            && let Some((end, bytes)) = parse_byte_list(rest)
+            && rest[end..].starts_with(']')
+        {
+            length = end + 1;
+            // Other lists may equal a value by chance: `match_index: [0, 0, 0, 0]` is an enum's
+            // first variant.
+            if bytes.len() > MIN_RAW_BYTES && bytes.iter().any(|&byte| byte != 0) {
+                json = json_of(&bytes);
+            }
+        }
+        match json {
+            Some(json) => shown.extend([before.trim_end_matches('b'), &value(&json)]),
+            None => shown += &text[..at + length],
+        }
+        text = &rest[length..];
+    }
+    shown + text
+}
+
+/// If a text begins with a list of numbers that may be bytes, returns their end and their values.
+fn parse_byte_list(text: &str) -> Option<(usize, Vec<u8>)> {
     let is_inside = |byte: &u8| byte.is_ascii_digit() || b", ".contains(byte);
     let end = 1 + text.bytes().skip(1).take_while(is_inside).count();
     let numbers = text[1..end].split_terminator(',').map(|number| number.trim().parse().ok());
-    let bytes: Vec<u8> = numbers.collect::<Option<_>>()?;
+    Some((end, numbers.collect::<Option<_>>()?))
+}
+
+/// If a text begins with raw bytes as a list, returns its length and its plain form. The list may
+/// be cut off.
+fn format_byte_list(before: &str, text: &str, ids: &mut Ids) -> Option<(usize, String)> {
+    let (end, bytes) = parse_byte_list(text)?;
     let before = before.trim_end_matches("Some(").trim_end_matches([' ', ':', '=', '"']);
     let name = before.rsplit(|c| !is_identifier_char(c)).next()?;
     let is_raw =
@@ -191,7 +228,13 @@ pub fn message_among(json: &str, ids: &mut Ids) -> String {
     if matches!(json, r#"{"Ok":null  }"# | r#"{"Ok":null}"#) {
         return "Ok".to_owned();
     }
-    let mut json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
+    let json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
+    plain_among("", &value(json), ids)
+}
+
+/// Writes JSON as `{term=1, entries=[]}`, without abbreviating anything.
+#[doc(hidden)]
+pub fn value(mut json: &str) -> String {
     let mut text = String::with_capacity(json.len() + 8);
     while let Some(at) = find_byte(json, |byte| matches!(byte, b'"' | b',' | b':' | b'n')) {
         let (before, rest) = json.split_at(at);
@@ -205,7 +248,11 @@ pub fn message_among(json: &str, ids: &mut Ids) -> String {
         let token;
         (token, json) = rest.split_at(string_at(rest).map_or(1, str::len));
         let name = token.get(1..token.len() - 1).unwrap_or_default();
-        text += before;
+        match before.strip_suffix(" {") {
+            // labrpc puts a space before an encoded value.
+            Some(before) => text.extend([before, "{"]),
+            None => text += before,
+        }
         text += match token.as_bytes() {
             b"," => ", ",
             b":" => "=",
@@ -219,7 +266,7 @@ pub fn message_among(json: &str, ids: &mut Ids) -> String {
             _ => token,
         };
     }
-    plain_among("", &(text + json), ids)
+    text + json
 }
 
 /// Returns whether a name may have this character.

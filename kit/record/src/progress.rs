@@ -16,7 +16,8 @@ pub struct Stretch {
     /// RPCs, or a typical slow operation and its steps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chain: Vec<String>,
-    /// Whether the chain is about a call without effect. Then there are no links, states and threads.
+    /// Whether the chain is about a call without effect, or about a caller of a killed server. Then
+    /// there are no links, states and threads.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_returned: bool,
     /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain and

@@ -3,10 +3,13 @@
 use printing::without_middle;
 
 use crate::evidence::Evidence;
+use crate::key_history::key_remark;
 use crate::key_history::table::{self, Table};
 use crate::layout::{Layout, Priority};
-use crate::payload::shorten;
-use crate::render::{HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, fields, layout_step, ranked_change};
+use crate::payload::{has_key, shorten};
+use crate::render::{
+    HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, fields, layout_saved, layout_step, ranked_change,
+};
 use crate::run_stats::Run;
 use crate::steps::{Kind, Step};
 use crate::{collections, heuristics, selection};
@@ -84,6 +87,9 @@ impl<'a> Briefs<'a> {
         let [event, changes] = self.layouts(index);
         let lines = if rank < MAIN_STEPS { 2 } else { 1 };
         let mut cost = self.fit_event(index, &event, lines).chars().count().div_ceil(BUDGET_WIDTH);
+        if self.evidence.key_info.is_some() {
+            cost += usize::from(layout_saved(&self.run[index], self.evidence).is_some());
+        }
         if has_visible_changes(&self.run[index]) {
             let changes = changes.fit(lines, BUDGET_WIDTH - 2, &self.evidence.values);
             cost += changes.chars().count().div_ceil(BUDGET_WIDTH - 2);
@@ -120,6 +126,19 @@ impl<'a> Briefs<'a> {
             } else {
                 event.fit(event.height(Priority::Normal, TEXT_WIDTH).min(3), TEXT_WIDTH, values)
             });
+        }
+        if let (Some(line), Some(info)) = (lines.first_mut(), &self.evidence.key_info)
+            && let Some(call) = line.strip_suffix(&format!(" ({})", key_remark(&info.key)))
+            && has_key(call, &info.key)
+        {
+            // The call shows the key itself.
+            line.truncate(call.len());
+        }
+        if (rank < MAIN_STEPS || named.steps.contains(&index) || self.evidence.key_info.is_some())
+            && let Some(saved) = layout_saved(step, self.evidence)
+        {
+            let height = saved.height(Priority::Normal, TEXT_WIDTH).min(2);
+            lines.push(saved.fit(height, TEXT_WIDTH, values));
         }
         let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| &it.1);
         let mut place_at = 1;

@@ -24,6 +24,7 @@ use crate::steps::{Kind, Step};
 use groups::Groups;
 use operations::{Operation, Operations};
 use transfers::Transfers;
+pub(crate) use transfers::key_remark;
 
 /// The number of shard transfers that rank above faults and other writes.
 const PRIORITY_TRANSFERS: usize = 5;
@@ -118,7 +119,7 @@ pub(crate) fn select(run: &Run, finding: &Finding) -> Option<(Vec<usize>, Eviden
 fn overwritten_at(ops: &Operations, named: &[(&Operation, WriteRole)]) -> usize {
     match named {
         // The result has this write, so nothing has lost it.
-        [(_, WriteRole::Repeated | WriteRole::Late), ..] => 0,
+        [(_, WriteRole::Repeated | WriteRole::Late | WriteRole::Rejected), ..] => 0,
         [(write, _), .., (put, WriteRole::First)] => {
             let written = ops.accepted_calls(write).first().copied();
             let again = ops.accepted_calls(put).into_iter().find(|&call| Some(call) > written);

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 
 use record::debug::{self, Part, Shape, string_at};
 
-use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart};
+use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart, wanted_entry};
 
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
@@ -122,7 +122,9 @@ impl Layout {
             for (at, (text, priority)) in fields.iter().enumerate() {
                 let forms = [
                     self.shorten_field(text, &|it| shorten(it, LIST_BYTES, wanted)),
-                    self.shorten_field(text, &|it| shorten(&collapse(it), LIST_BYTES, wanted)),
+                    self.shorten_field(text, &|it| {
+                        shorten(&collapse_keeping(it, wanted), LIST_BYTES, wanted)
+                    }),
                 ];
                 // Structs mostly begin with what matters most.
                 order.push((Reverse(*priority), at, list, forms));
@@ -176,6 +178,11 @@ fn path_of_equal_sides(change: &str) -> Option<&str> {
 
 /// Replaces the long groups of a field: a list by its length, and any other by `..`.
 pub(crate) fn collapse(field: &str) -> String {
+    collapse_keeping(field, &[])
+}
+
+/// Like [`collapse`], but a group keeps the entry of a `wanted` key: `{..} with k0=["v", 1]`.
+fn collapse_keeping(field: &str, wanted: &[String]) -> String {
     let mut text = field.to_owned();
     for part in debug::parse(field).iter().flat_map(|item| &item.parts) {
         if let Part::Group(group) = part
@@ -193,7 +200,11 @@ pub(crate) fn collapse(field: &str) -> String {
                 1 => "1 item".to_owned(),
                 count => format!("{count} items"),
             };
-            text = text.replacen(group.text, &format!("{open}{inner}{close}"), 1);
+            let entry = wanted_entry(group, wanted).map(|entry| format!(" with {entry}"));
+            let short = format!("{open}{inner}{close}{}", entry.unwrap_or_default());
+            if short.len() < group.text.len() {
+                text = text.replacen(group.text, &short, 1);
+            }
         }
     }
     text

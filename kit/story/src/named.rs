@@ -24,6 +24,8 @@ pub(crate) struct Named {
     pub(crate) paths: Vec<String>,
     /// The step in which a rule's check has failed, and a line with its source location.
     pub(crate) breach: Option<(usize, String)>,
+    /// Whether the rule is that replicas agree.
+    pub(crate) is_divergence: bool,
     /// The step that breaks a rule or panics.
     pub(crate) marked: Option<usize>,
 }
@@ -78,6 +80,7 @@ impl Named {
     fn add_breach(&mut self, run: &Run, breach: &Breach) {
         let id = breach.server;
         self.breach = breach_step(run, breach);
+        self.is_divergence = breach.diverged;
         let exact = self.breach.as_ref().map(|(step, _)| *step);
         // The server may be correct if the check cites another step, or a rule without a culprit.
         let is_doubtful =

@@ -6,6 +6,7 @@
 mod activity_log;
 mod changes;
 mod faults;
+mod loops;
 mod message_stats;
 mod operations;
 mod render;
@@ -38,6 +39,7 @@ pub struct Progress {
     server_names: Vec<(u64, String)>,
     faults: faults::Faults,
     threads: threads::Threads,
+    loops: loops::Loops,
     rpc_stats: rpc_stats::RpcStats,
     states: states::States,
     changes: changes::ChangeTracker,
@@ -62,6 +64,12 @@ impl Progress {
         self.finding.kind == FailureKind::TooCostly && !self.finding.waiting.is_empty()
     }
 
+    /// Returns the time from which each [`What::Resume`] and [`What::Closed`] is needed.
+    #[doc(hidden)]
+    pub fn resumes_from(&self) -> u64 {
+        if self.is_about_speed() { 0 } else { self.end.saturating_sub(loops::WINDOW_NANOS) }
+    }
+
     /// Follows a run that fails at the time `end`.
     pub fn until(end: u64, finding: &Finding) -> Self {
         let mut progress = Progress { end, finding: finding.clone(), ..Progress::default() };
@@ -73,7 +81,8 @@ impl Progress {
 
     /// Records the next step. Its `site` should be set only if it is in the code under test.
     pub fn take(&mut self, step: &Step<'_>) {
-        let is_final_dump = matches!(step.what, What::Alive { .. } | What::State { .. });
+        let is_final_dump =
+            matches!(step.what, What::Alive { .. } | What::State { .. } | What::View { .. });
         if step.t > self.end.saturating_add(MILLISECOND)
             || self.failed_thread.is_some() && !is_final_dump
         {
@@ -81,6 +90,9 @@ impl Progress {
         }
         if self.is_about_speed() {
             self.profiler.record(step, &self.threads, &self.rpc_stats);
+        }
+        if step.t.saturating_add(loops::WINDOW_NANOS) >= self.end {
+            self.loops.record(step);
         }
         let mut changes = String::new();
         match step.what {
@@ -97,6 +109,7 @@ impl Progress {
                     changes = described;
                 }
             }
+            What::View { peer, text } => self.states.record_view(peer, text),
             // A test that is too slow fails only after it has shut its servers down.
             What::Fault(Fault::Kill { .. }) if step.t + MILLISECOND > self.end => {}
             What::Fault(fault) => {
@@ -180,12 +193,22 @@ impl Progress {
             self.end.saturating_sub(LONG_WAIT_NANOS.max((self.end - self.period_start) / 4));
         let mut waits = wait_chains::WaitReporter {
             threads: &self.threads,
+            loops: &self.loops,
             rpc_stats: &self.rpc_stats,
             end: self.end,
             reported: vec![],
         };
         if let Some((thread, operation)) = first {
             period.chain = waits.describe_chain(thread, operation);
+        }
+        if let Some(server) = first.and_then(|(id, _)| self.threads.live.get(&id)?.party.server())
+            && self.faults.is_down(server)
+        {
+            period.history.push(self.threads.describe_survivors(server));
+            period.behind = vec![server];
+            // A server that is down has no state, and its last calls do not explain the wait.
+            period.has_returned = true;
+            return;
         }
         if self.finding.kind != FailureKind::Deadlock {
             let last = waits.reported.last().and_then(|id| Some((*id, self.threads.live.get(id)?)));

@@ -13,6 +13,9 @@ use crate::heuristics;
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
 pub(crate) const SHORT_LIST_LEN: usize = 30;
 
+/// A longer group is a list or a map, and not a tuple or a struct.
+const MAX_RECORD_ITEMS: usize = 8;
+
 /// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.
 pub fn message(json: &str) -> String {
     hide_binary(&payload_text::message(json), &[])
@@ -135,7 +138,47 @@ fn count_mentions(text: &str, value: &str) -> usize {
 }
 
 pub(crate) fn mentions(text: &str, value: &str) -> bool {
-    count_mentions(text, value) > 0
+    // A message has no quotes around the key of a map, as in `{k0=["v", 1]}`.
+    count_mentions(text, value) > 0 || matches!(value.len(), 2 | 3) && has_key(text, value)
+}
+
+/// Returns whether a group in a message is a struct or a tuple. JSON writes a tuple like a list,
+/// but the items of a list are alike: `[2, None, []]` has a number and a list.
+fn is_record(group: &Group) -> bool {
+    let begins = |is: fn(char) -> bool| group.items.iter().any(|it| it.text.trim().starts_with(is));
+    match group.brackets[0] {
+        _ if group.items.len() > MAX_RECORD_ITEMS => false,
+        "{" => group.items[0].text.contains('='),
+        _ => begins(|c| c.is_ascii_digit() || c == '…') && begins(|c| matches!(c, '[' | '{')),
+    }
+}
+
+/// Splits a struct or a tuple into its opening bracket, its items and its closing bracket.
+pub(crate) fn split_record(value: &str) -> Option<[&str; 3]> {
+    let [Item { parts, .. }] = &debug::parse(value)[..] else { return None };
+    let [Part::Group(group @ Group { brackets: [open, close], .. })] = &parts[..] else {
+        return None;
+    };
+    is_record(group).then(|| [*open, &value[1..value.len() - close.len()], *close])
+}
+
+/// Returns the first entry of a map in a message whose key is wanted, at any depth.
+pub(crate) fn wanted_entry<'a>(group: &Group<'a>, wanted: &[String]) -> Option<&'a str> {
+    for item in &group.items {
+        if let Some((key, _)) = item.text.split_once('=')
+            && wanted.iter().any(|it| it == key.trim().trim_matches('"'))
+        {
+            return Some(item.text.trim());
+        }
+        for part in &item.parts {
+            if let Part::Group(inner) = part
+                && let Some(entry) = wanted_entry(inner, wanted)
+            {
+                return Some(entry);
+            }
+        }
+    }
+    None
 }
 
 /// Truncates the lists, maps and strings in a text, but keeps all fields. A list keeps its first
@@ -185,9 +228,7 @@ impl Abbreviator<'_> {
         let items = Vec::from_iter(group.items.iter().map(|item| self.shorten_item(item)));
         let first = count_fitting(items.iter(), self.budget / 4);
         let last = items.len().saturating_sub(count_fitting(items.iter().rev(), self.budget));
-        // The fields of a message are in braces without a name, but they are few.
-        let has_fields = group.brackets[0] == "{" && items.len() <= 8 && items[0].contains('=');
-        let is_long = group.shape == Shape::List && !has_fields && last > first + 1;
+        let is_long = group.shape == Shape::List && !is_record(group) && last > first + 1;
         // Never truncate a shard-to-group assignment.
         let is_small = |item: &String| item.trim().len() <= SHOWN_DIGITS || is_id(item.trim());
         let shards = *heuristics::SHARD_COUNTS.end();

@@ -14,6 +14,9 @@ use crate::{collections, heuristics, payload, table};
 const STATUS: &str = "(status)";
 const LAST_READ: &str = "(last read)";
 
+/// Begins the name of a field that comes from a state view.
+pub(crate) const VIEW_PREFIX: &str = "view.";
+
 /// A report begins no further field that is too wide for the columns after this many lines.
 const WIDE_FIELD_LINES: usize = 6;
 
@@ -153,7 +156,9 @@ fn wide_lines(mut fields: Vec<&Field>, length: Length) -> Vec<String> {
     for Field { name, values, .. } in fields {
         let is_optional = length == Length::Core
             && values.iter().any(|(_, value)| value.starts_with(['[', '{']))
-            && !(name.contains('[') || heuristics::mentions_shard(name));
+            && !(name.contains('[')
+                || name.starts_with(VIEW_PREFIX)
+                || heuristics::mentions_shard(name));
         if is_optional && optional_lines >= WIDE_FIELD_LINES {
             left_out.push(name.as_str());
             continue;

@@ -98,7 +98,6 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
         "step  time call           data",
         r#"test → S0 Ask  "precious" ⇒ status="Fine""#,
         r#"S2 → S0 Pull part=7, epoch=2 ⇒ rows={"k"="precious"}"#,
-        r#"(data with key "k")"#,
         "S2 → S0 Tell(Drop) part=7 ⇒ true",
         r#"S0 → S2 Pull part=7, epoch=3 ⇒ rows={} (data without key "k")"#,
         r#"test → S0 Ask  ""         ⇒ status="Fine""#,
@@ -145,7 +144,9 @@ fn a_transfer_is_not_blamed_for_a_write_that_the_result_has() {
     run.operation(0, "OGBhV", "");
     run.call(Some(2), 0, r#"Db.Install {"shard":7,"rows":{"k":"old"}}"#, "true");
     run.operation(0, "", "OGBhVOGBhV");
-    run.assert_shows(&Finding::new(FailureKind::WrongResult).key("k"), &[r#"with key "k")"#]);
+    let story = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).key("k")).story;
+    let transfer = story.steps.iter().find(|step| step.text.contains("Install")).unwrap();
+    assert!(transfer.text.ends_with(r#"(data with key "k")"#), "{}", transfer.text);
 }
 
 #[test]

@@ -804,3 +804,56 @@ fn equal_servers_share_a_column_and_the_disputed_instance_has_its_own_rows() {
     ];
     assert_eq!(run.lines()[1..], expected);
 }
+
+/// Thread 30 of the test calls S2 directly, and passes these lines again and again at the end.
+fn spinning_caller(is_killed: bool, passes: &[(u32, What<'_>)]) -> Vec<String> {
+    let mut run = FakeRun::new();
+    run.add(30, None, 0, What::Enter { text: "submit(Inc)" });
+    run.call([2, 0], "R.Vote", "1", None);
+    if is_killed {
+        run.fault(Fault::Crash { peer: 2 });
+    }
+    run.now = 9950 * MS;
+    for &(line, what) in passes.iter().cycle().take(100) {
+        run.add(30, Some(2), line, what);
+    }
+    run.add(30, Some(2), 8, What::Alive { operation: "lock", since: None, holder: None });
+    for server in 0..4 {
+        run.add_on(server, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
+    }
+    run.lines()
+}
+
+#[test]
+fn a_caller_that_spins_gets_its_lines_unless_it_sleeps() {
+    let resume = What::Resume { after: "lock" };
+    let lines = spinning_caller(false, &[(8, resume), (9, resume)]);
+    assert_eq!(lines[1], "  - it loops at a.rs:8 and at a.rs:9");
+    let lines = spinning_caller(false, &[(8, resume), (9, What::Closed)]);
+    assert_eq!(lines[1], "  - it loops at a.rs:9; the channel is closed");
+    let lines = spinning_caller(false, &[(8, resume), (9, What::Timer)]);
+    assert!(!lines.concat().contains("loops"), "{lines:?}");
+}
+
+#[test]
+fn a_caller_of_a_killed_server_gets_the_threads_of_that_server() {
+    let expected = [
+        "S2 was killed, but these of its threads still live:",
+        "  - a thread is waiting in wait at a.rs:30",
+        "at 0.00 s, S2 crashes; faults now: S2 down",
+    ];
+    assert_eq!(spinning_caller(true, &[(9, What::Closed)])[2..], expected);
+    assert!(!spinning_caller(false, &[(9, What::Closed)]).concat().contains("killed"));
+}
+
+#[test]
+fn the_table_has_the_fields_of_the_views() {
+    let mut run = FakeRun::new();
+    run.now = 10_000 * MS;
+    for (peer, text) in [(1, "log=[#1 of T1]"), (2, "log=[#1 of T2]")] {
+        run.state(peer, 40, "entries=1");
+        run.add_on(peer, 40, What::View { peer, text });
+    }
+    let report = run.report();
+    assert!(report.contains("view.log  [#1 of T1]  [#1 of T2]"), "{report}");
+}

@@ -65,6 +65,8 @@ pub use run::waiting::{ms, wait_for, wait_for_ok};
 /// Internals for the test suites in `tester`.
 #[doc(hidden)]
 pub mod for_suites {
+    #[doc(hidden)]
+    pub use crate::cluster::events::note_kill;
     pub use crate::cluster::wiring::Wiring;
     pub use crate::faults::fault_log::{FAULTS, Incident, IncidentKind};
     pub use crate::report::hints::ANY_DATA_RULE;

@@ -122,13 +122,25 @@ impl Callers {
     /// Waits until all threads have returned, and returns their results. Fails if
     /// this takes longer than `limit`.
     #[track_caller]
-    pub(crate) fn all(mut self, limit: Duration) -> Vec<Option<u64>> {
+    pub(crate) fn all(self, limit: Duration) -> Vec<Option<u64>> {
+        self.join(limit, "")
+    }
+
+    /// Like [`all`](Self::all), for the callers of servers that were killed.
+    #[doc(hidden)]
+    #[track_caller]
+    pub(crate) fn all_after_kill(self, limit: Duration) -> Vec<Option<u64>> {
+        self.join(limit, " after `kill` (rule 6)")
+    }
+
+    #[track_caller]
+    fn join(mut self, limit: Duration, remark: &str) -> Vec<Option<u64>> {
         let (threads, results) = (self.threads, self.within(limit));
         let missing = self.threads;
         ensure!(
             missing == 0,
             NoProgress { waiting: "the reply to a caller", found: missing },
-            "{missing} of {threads} callers have not returned in {limit:?}"
+            "{missing} of {threads} callers have not returned in {limit:?}{remark}"
         );
         results
     }

@@ -54,7 +54,7 @@ fn shut_down_under_load(ctx: &Context, h: &Harness) {
     let nulls = Callers::spawn(ctx, CALLERS, move || client.submit(Op::Null, &servers));
     sleep(ms(20));
     h.shut_down();
-    nulls.all(SHUTDOWN_TIMEOUT);
+    nulls.all_after_kill(SHUTDOWN_TIMEOUT);
 }
 
 #[test]
@@ -97,14 +97,14 @@ pub(crate) fn shutdown_ends_submissions(ctx: &Context, make: MakeServer) {
     sleep(ms(100));
     h.shut_down();
     ensure_eq!(
-        nulls.all(SHUTDOWN_TIMEOUT),
+        nulls.all_after_kill(SHUTDOWN_TIMEOUT),
         [None; CALLERS],
         WrongResult,
         "the results of `submit` on a server that shuts down (None is NotLeader)"
     );
     let late = Callers::spawn(ctx, 1, move || killed.submit(Op::Null));
     ensure_eq!(
-        late.all(SHUTDOWN_TIMEOUT),
+        late.all_after_kill(SHUTDOWN_TIMEOUT),
         [None],
         WrongResult,
         "the result of `submit` after the shutdown (None is NotLeader)"
@@ -119,12 +119,14 @@ fn shutdown_overtakes_callers_X() {
         ctx.checks_rules("rsm:6");
         let h = Harness::new(ctx, reference(), None);
         for _ in 0..5 {
-            let leader = h.server(h.leader());
+            let id = h.leader();
+            let leader = h.server(id);
             let server = Arc::clone(&leader);
             let nulls = Callers::spawn(ctx, 10, move || server.submit(Op::Null));
             yield_now();
+            tester::for_suites::note_kill(id);
             leader.kill();
-            nulls.all(SHUTDOWN_TIMEOUT);
+            nulls.all_after_kill(SHUTDOWN_TIMEOUT);
             h.shut_down();
             h.start();
         }

@@ -41,7 +41,10 @@ impl<'a> What<'a> {
             "rendezvous" => What::Rendezvous { to: number("to")? },
             "timer" => What::Timer,
             "resume" => What::Resume { after: text },
+            "closed" => What::Closed,
             "wrote" => What::Wrote,
+            "final_view" => What::View { peer: number("peer")?, text },
+            "saved" => What::Saved { peer: number("peer")?, text },
             "persist" => What::Save {
                 state: number("state").unwrap_or_default(),
                 snapshot: number("snapshot").unwrap_or_default(),

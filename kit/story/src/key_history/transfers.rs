@@ -131,7 +131,7 @@ impl Transfers {
                 Some(value) => {
                     format!("data with key \"{key}\", without value \"{}\"", truncate(value))
                 }
-                None => format!("data with key \"{key}\""),
+                None => key_remark(key),
             };
             self.remarks.insert(call, remark);
             if write.is_some() && (lacks(key) || missing.is_some()) {
@@ -181,6 +181,11 @@ impl Transfers {
             }
         }
     }
+}
+
+/// Returns the remark on a call whose data has the key.
+pub(crate) fn key_remark(key: &str) -> String {
+    format!("data with key \"{key}\"")
 }
 
 fn config_number(step: &Step) -> Option<(String, u64)> {

@@ -8,8 +8,10 @@ use super::message_stats::{MessageStats, shards_of};
 use super::rpc_stats::{PendingCall, RpcStats};
 use super::{LONG_WAIT_NANOS, fmt_secs};
 use crate::collections::IdMap;
+use crate::layout::collapse;
 use crate::payload;
 use crate::rejections::is_wrong_leader;
+use crate::render::WIDTH;
 use crate::steps::Party;
 
 /// The number of recent requests kept for each operation.
@@ -370,7 +372,7 @@ impl RequestSeries {
             count += outcome.count;
             let other = server.filter(|&server| previous.replace(server) != Some(server));
             let from = other.map(|server| format!(" from S{server}")).unwrap_or_default();
-            outcomes.push(reply.as_deref().map_or("no reply".to_owned(), format_fields) + &from);
+            outcomes.push(reply.as_deref().map_or("no reply".to_owned(), format_reply) + &from);
         }
         let more = match self.count - count {
             0 => String::new(),
@@ -399,6 +401,13 @@ fn fields(json: &str) -> Vec<String> {
 
 fn format_fields(json: &str) -> String {
     fields(json).join(", ")
+}
+
+/// A whole shard would fill many lines, so it becomes `Ok={..}`.
+fn format_reply(json: &str) -> String {
+    let text = format_fields(json);
+    let short = collapse(&payload::message(json));
+    if text.len() > WIDTH && short.len() < WIDTH { short } else { text }
 }
 
 /// Leaves out data, ids, and the parts of a configuration.

@@ -10,13 +10,15 @@ use record::step::Step;
 use super::MILLISECOND;
 use super::faults::Faults;
 use crate::heuristics::{Counter, counter_kind};
-use crate::state_table::{Fields, MAX_VALUE_LEN};
+use crate::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
 use crate::{payload, render};
 
 #[derive(Debug, Default)]
 struct State {
     read_at: u64,
     values: Vec<(String, String)>,
+    /// The fields that the server's view adds at the end.
+    view: String,
 }
 
 #[derive(Debug, Default)]
@@ -48,6 +50,10 @@ impl States {
             state.values.push((name, text.to_owned()));
         }
         changes
+    }
+
+    pub(super) fn record_view(&mut self, peer: u64, text: &str) {
+        text.clone_into(&mut self.servers.entry(peer).or_default().view);
     }
 
     pub(super) fn value(&self, server: u64, name: &str) -> Option<&str> {
@@ -106,6 +112,20 @@ impl States {
             let name = field.name.split('[').next().unwrap_or_default();
             field.sites = self.sites.get(name).cloned().unwrap_or_default();
         }
+        fields.extend(self.view_fields());
         fields
+    }
+
+    /// Returns the fields of the views, which are short already, unless all their lists are empty.
+    fn view_fields(&self) -> Vec<Field> {
+        let mut fields: BTreeMap<String, Field> = BTreeMap::new();
+        for (&id, state) in self.servers.iter().filter(|(_, state)| !state.view.is_empty()) {
+            for (name, value) in description::fields(&state.view) {
+                let field = fields.entry(name.clone()).or_default();
+                field.name = format!("{VIEW_PREFIX}{name}");
+                field.values.push((id, value.to_owned()));
+            }
+        }
+        fields.into_values().filter(|it| it.values.iter().any(|(_, value)| value != "[]")).collect()
     }
 }

@@ -50,6 +50,8 @@ pub(super) struct Threads {
     /// Those that have sent RPCs or spawned threads.
     pub(super) active_background: BTreeSet<u64>,
     pub(super) live: BTreeMap<u64, LiveThread>,
+    /// The number of live threads that killed servers have left, by server and by activity.
+    survivors: BTreeMap<(u64, String), usize>,
 }
 
 impl Threads {
@@ -85,7 +87,9 @@ impl Threads {
                 self.last_receivers.insert(step.thread, to);
             }
             What::Alive { operation, since, holder } => {
-                let Some(party) = self.party(step) else { return };
+                let Some(party) = self.party(step) else {
+                    return self.add_survivor(step, operation, since.is_some());
+                };
                 let receiver = self
                     .last_receivers
                     .get(&step.thread)
@@ -100,6 +104,31 @@ impl Threads {
             }
             _ => {}
         }
+    }
+
+    fn add_survivor(&mut self, step: &Step<'_>, operation: &str, is_waiting: bool) {
+        if let (Some(server), Some(site)) = (step.server, step.site) {
+            let verb = if is_waiting { "waiting in" } else { "running after" };
+            *self
+                .survivors
+                .entry((server, format!("{verb} {operation} at {site}")))
+                .or_default() += 1;
+        }
+    }
+
+    /// Returns a heading, and a sentence for each call site at which a killed server has threads.
+    pub(super) fn describe_survivors(&self, server: u64) -> Vec<String> {
+        let mut lines = vec![format!("S{server} was killed, but these of its threads still live:")];
+        for ((_, activity), count) in self.survivors.iter().filter(|it| it.0.0 == server) {
+            lines.push(match count {
+                1 => format!("a thread is {activity}"),
+                _ => format!("{count} threads are {activity}"),
+            });
+        }
+        if lines.len() == 1 {
+            lines[0] = format!("S{server} was killed; the test finds none of its own threads");
+        }
+        lines
     }
 
     fn spawn(&mut self, step: &Step<'_>, child: u64) {

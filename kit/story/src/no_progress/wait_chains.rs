@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::loops::Loops;
 use super::operations::Operation;
 use super::rpc_stats::RpcStats;
 use super::states::States;
@@ -14,6 +15,7 @@ const MAX_CHAIN_LEN: usize = 4;
 /// Describes the relevant blocked threads, each at most once.
 pub(super) struct WaitReporter<'a> {
     pub(super) threads: &'a Threads,
+    pub(super) loops: &'a Loops,
     pub(super) rpc_stats: &'a RpcStats,
     pub(super) end: u64,
     pub(super) reported: Vec<u64>,
@@ -43,6 +45,11 @@ impl WaitReporter<'_> {
             let site = live.and_then(|live| live.site.as_deref());
             let is_polling = polls.iter().any(|(poll_site, _)| Some(*poll_site) == site);
             lines.extend(polls.drain(..).map(|(_, sentence)| sentence));
+            if let Some(places) = self.loops.describe(thread) {
+                lines.push(format!("{subject} loops {places}"));
+                // It may wait for a lock at this moment, but the holder is not to blame.
+                break;
+            }
             if let Some((since, wait)) = self.describe_wait(thread)
                 && !is_polling
                 && (handler.is_none() || site.is_some())

@@ -148,6 +148,9 @@ fn summarize_value(value: &str) -> String {
     let Some(inner) = inner else {
         return without_middle(&collapse(value), MAX_VALUE_LEN / 2);
     };
+    if let Some([open, inner, close]) = payload::split_record(value) {
+        return without_middle(&format!("{open}{}{close}", collapse(inner)), MAX_VALUE_LEN / 2);
+    }
     let items = split(inner);
     let count =
         if items.len() == 1 { "1 item".to_owned() } else { format!("{} items", items.len()) };

@@ -8,7 +8,7 @@ use labrt::{thread, trace};
 
 use super::leaks::WatchedObject;
 use super::node::{Node, Setup, Watch, watch};
-use super::{Cluster, display_name, events};
+use super::{Cluster, description, display_name, events};
 use crate::faults::fault_log::IncidentKind;
 use crate::rules::monitor::Event;
 
@@ -49,6 +49,9 @@ impl<N: Node> Cluster<N> {
             status.incarnations[i]
         });
         trace::event(events::Boot { peer: self.server_id(i), incarnation });
+        if incarnation > 1 {
+            description::note_saved(self.context(), self.server_id(i), &persister);
+        }
         self.log_incident(i, IncidentKind::Start);
         if let Some(name) = display_name(&self.names()[i]).filter(|_| incarnation == 1) {
             trace::note(events::Named { peer: self.server_id(i) }, || name.to_owned());

@@ -7,6 +7,9 @@ labrt::trace_events! {
     /// The test starts a server; `incarnation` counts its starts from 1.
     Boot = "boot" { peer: usize, incarnation: u64 }
 
+    /// The server restarts, and `text` has what it had saved.
+    Saved = "saved" { peer: usize }
+
     /// A server is about to crash, so its state is read once more.
     Stopping = "stopping" { peer: usize }
 
@@ -34,4 +37,9 @@ labrt::trace_events! {
     /// The test divides a cluster into `sides` groups, and this is number `side`. `servers` has
     /// one bit for each server.
     Partition = "partition" { side: usize, sides: usize, servers: u64 }
+}
+
+/// Records that the test calls a server's `kill` itself, and not through its cluster.
+pub fn note_kill(server: usize) {
+    labrt::trace::note(Kill { peer: server }, String::new);
 }

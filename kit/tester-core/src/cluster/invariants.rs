@@ -8,6 +8,7 @@ use super::Cluster;
 use super::node::Node;
 use crate::rules::monitor::{ClusterMonitor, Event, ReadView};
 use crate::rules::{Rules, replicas, violations};
+use crate::run::options::RunOptions;
 use crate::run::sampler::StateForm;
 
 impl<N: Node> Cluster<N> {
@@ -28,6 +29,19 @@ impl<N: Node> Cluster<N> {
             seen
         };
         self.add_monitor(rules, Box::new(read));
+    }
+
+    /// Adds `name=value` pairs to the servers' states in the report on a run without progress.
+    /// `describe` takes them from a server's state view.
+    #[doc(hidden)]
+    pub fn describe_views(&self, describe: fn(&N) -> Option<String>) {
+        if RunOptions::views_enabled() {
+            let nodes = Arc::clone(&self.nodes);
+            let first_id = self.server_id(0);
+            self.context().add_view_reader(Box::new(move |id| {
+                nodes.with(|nodes| describe(nodes.get(id.checked_sub(first_id)?)?.as_ref()?))
+            }));
+        }
     }
 
     /// Checks the named invariant: replicas at the same index have the same state.

@@ -92,6 +92,8 @@ pub(super) fn collect_outcome(
         suggested_search: None,
         source_files: Vec::new(),
         can_read_states: false,
+        restart_sizes: context.restart_sizes().get(),
+        twin: None,
         attachments,
         log: logging::take_lines(),
         run,

@@ -51,6 +51,7 @@ pub(crate) fn state_window(failed: &Outcome, budget_bytes: usize) -> Window {
         budget_bytes,
         reads_on_role_change: false,
         records_leaders: false,
+        restart_sizes: failed.restart_sizes.as_slice().into(),
         coverage: None,
     }
 }
@@ -202,7 +203,7 @@ fn finish_search(
     };
     matches.notes = coverage.missed_state_notes();
     if let Some(focused) = coverage.for_focused_replay(end_nanos(failed)).map(Arc::new) {
-        let window = Window { coverage: Some(Arc::clone(&focused)), ..*window };
+        let window = Window { coverage: Some(Arc::clone(&focused)), ..window.clone() };
         let (again, consumers) = replay_once(test, failed, Some(window));
         if let Some(search) = consumers.search
             && again.run.stats.hash == failed.run.stats.hash
@@ -231,9 +232,10 @@ fn replay_once(
     let options = RunOptions { verbose: 0, bundle: None, ..failed.options.clone() };
     let consumers = Arc::new(Shared::new(StepConsumers::new(failed)));
     let shared = Arc::clone(&consumers);
-    let needs_resumes = consumers.with(|it| it.measures_speed || !it.traced_threads.is_empty());
+    let resumes_from =
+        consumers.with(|it| if it.traced_threads.is_empty() { it.resumes_from() } else { 0 });
     let recorder = Box::new(move |moment: &Moment<'_>| {
-        if matches!(moment.origin, Origin::Schedule) && !needs_resumes {
+        if matches!(moment.origin, Origin::Schedule) && moment.event.nanos < resumes_from {
             return;
         }
         if let Some(step) = to_step(moment) {
@@ -270,7 +272,7 @@ struct StepConsumers {
     /// The files whose locks guard the states.
     state_files: Vec<String>,
     sources: SourceFiles,
-    /// Whether `progress` needs the resumptions of all threads.
+    /// Whether `progress` is about operations that are too slow.
     measures_speed: bool,
     /// Outside the course, the sizes of saved state and snapshots are meaningless.
     hides_save_sizes: bool,
@@ -301,15 +303,23 @@ impl StepConsumers {
         }
     }
 
+    /// Returns the time from which `progress` needs the resumptions of all threads.
+    fn resumes_from(&self) -> u64 {
+        self.progress.as_ref().map_or(u64::MAX, Progress::resumes_from)
+    }
+
     fn consume(&mut self, mut step: Step<'_>) {
         let is_wanted = match step.what {
+            What::Closed => false,
             What::Resume { .. } => {
                 self.traced_threads.contains(&step.thread) && self.sources.is_user_code(&step)
             }
             What::Fault(Fault::Stall { .. }) => self.sources.is_user_code(&step),
             _ => true,
         };
-        if !(is_wanted || self.measures_speed && matches!(step.what, What::Resume { .. })) {
+        let is_counted = matches!(step.what, What::Resume { .. } | What::Closed)
+            && step.t >= self.resumes_from();
+        if !is_wanted && !is_counted {
             return;
         }
         if let (What::State { .. }, Some(site)) = (step.what, step.site) {
@@ -325,9 +335,11 @@ impl StepConsumers {
             search.take(&step);
         }
         if let Some(progress) = &mut self.progress {
-            use What::{Alive, Resume, Spawn, Timer, Wrote};
-            if matches!(step.what, Alive { .. } | Resume { .. } | Spawn { .. } | Timer | Wrote)
-                && !self.sources.is_under_test(&step)
+            use What::{Alive, Closed, Resume, Spawn, Timer, Wrote};
+            if matches!(
+                step.what,
+                Alive { .. } | Closed | Resume { .. } | Spawn { .. } | Timer | Wrote
+            ) && !self.sources.is_under_test(&step)
             {
                 if matches!(step.what, Timer | Wrote) && !self.measures_speed {
                     return;

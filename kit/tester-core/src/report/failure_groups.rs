@@ -9,7 +9,7 @@ use record::{FailureKind, Scope, name};
 use crate::report::diagnosis::{self, rank_and_label};
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
-use crate::report::{failure_report, hints};
+use crate::report::{failure_report, footer, hints};
 use crate::run::locks::Shared;
 use crate::run::options::RunOptions;
 use crate::run::test_name::TestName;
@@ -60,6 +60,7 @@ struct Group {
     headline: String,
     replay_command: String,
     scope: Option<Scope>,
+    twin: Option<Arc<Outcome>>,
     /// The smallest key of its tests. The name makes it independent of the order in which they end.
     sort_key: (Vec<u64>, String),
     /// The command that may find a shorter form of the failure.
@@ -186,6 +187,7 @@ impl Group {
             headline: diagnosis::headline_with_caveat(outcome, failure),
             replay_command: outcome.replay_command(),
             scope: diagnosis::scope(outcome),
+            twin: outcome.twin.clone(),
             sort_key: (diagnosis::sort_key(outcome), outcome.test.short_name().to_owned()),
             search_command: is_searchable
                 .then(|| format!("cargo lab search {}", outcome.test.package)),
@@ -277,5 +279,8 @@ fn write_causes(text: &mut Layout, groups: &[Group], lints: &[String]) {
             Style::Advice,
             "one mistake can cause several of these: fix the first, then test again",
         );
+    }
+    if groups[0].deferred_outcome.is_none() {
+        footer::write_twin(text, groups[0].twin.as_deref());
     }
 }

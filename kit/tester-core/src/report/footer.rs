@@ -15,6 +15,24 @@ const ABORT_ROWS: usize = 6;
 
 /// Ends the report in `text`. Only the report to read first repeats its verdict and names tools.
 pub(super) fn write(text: &mut Layout, outcome: &Outcome, failure: &Failure, is_first: bool) {
+    let mut footer = text.empty_copy();
+    write_command(&mut footer, outcome, is_first);
+    if is_first {
+        write_tools(&mut footer, outcome);
+    }
+    write_twin(&mut footer, outcome.twin.as_deref());
+    if is_first {
+        let abort_rows = if outcome.finding.kind == FailureKind::Stuck { ABORT_ROWS } else { 0 };
+        if text.rows() + footer.rows() + abort_rows > SCREEN_ROWS {
+            let headline = diagnosis::diagnose(outcome, failure).headline();
+            text.line(Style::Strong, &format!("failed: {headline}"));
+        }
+    }
+    text.append(footer);
+}
+
+/// Writes the command that runs the test again, and says what it repeats.
+fn write_command(text: &mut Layout, outcome: &Outcome, is_first: bool) {
     let config = &outcome.options.config;
     let label = match config.clock {
         Clock::Virtual if outcome.finding.needs_linux => {
@@ -26,18 +44,23 @@ pub(super) fn write(text: &mut Layout, outcome: &Outcome, failure: &Failure, is_
         Clock::Virtual => &format!("seed {:#x}; to run it again:", config.seed),
         Clock::Real => "a real-time run cannot be repeated exactly; to try again:",
     };
-    let mut footer = text.empty_copy();
-    footer.line(Style::Advice, label);
-    footer.command(&outcome.replay_command());
-    if is_first {
-        write_tools(&mut footer, outcome);
-        let abort_rows = if outcome.finding.kind == FailureKind::Stuck { ABORT_ROWS } else { 0 };
-        if text.rows() + footer.rows() + abort_rows > SCREEN_ROWS {
-            let headline = diagnosis::diagnose(outcome, failure).headline();
-            text.line(Style::Strong, &format!("failed: {headline}"));
-        }
+    text.line(Style::Advice, label);
+    text.command(&outcome.replay_command());
+}
+
+/// Writes the diagnosis of a real-time test's simulated version, which knows more about the bug.
+pub(super) fn write_twin(text: &mut Layout, twin: Option<&Outcome>) {
+    let Some((twin, failure)) = twin.zip(twin.and_then(Outcome::failure)) else { return };
+    text.line(
+        Style::Failure,
+        &format!("the simulated version {} fails too:", twin.test.short_name()),
+    );
+    if twin.violation_lines.is_empty() {
+        text.push_indented(Style::Strong, &diagnosis::headline_with_caveat(twin, failure));
+    } else {
+        text.push_indented(Style::Strong, &twin.violation_lines.join("\n"));
     }
-    text.append(footer);
+    write_command(text, twin, false);
 }
 
 fn write_tools(text: &mut Layout, outcome: &Outcome) {

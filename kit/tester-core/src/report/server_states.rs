@@ -22,6 +22,9 @@ labrt::trace_events! {
     /// Under the lock at `site`, the thread has changed the state of a server, which is now `text`.
     /// If `is_mixed`, other steps may have made some of the changes.
     State = "state" { peer: usize, is_mixed: bool }
+
+    /// At the end of the window, a server's view adds `text` to its state.
+    FinalView = "final_view" { peer: usize }
 }
 
 /// The average cost of sampling once the budget is spent.
@@ -42,6 +45,8 @@ pub(crate) struct Window {
     pub(crate) reads_on_role_change: bool,
     /// Whether to record [leader changes](super::leader_changes) too.
     pub(crate) records_leaders: bool,
+    /// The sizes of the saved states that a restart will show.
+    pub(crate) restart_sizes: Arc<[usize]>,
     /// Set only for a search.
     pub(crate) coverage: Option<Arc<Coverage>>,
 }
@@ -94,8 +99,13 @@ pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -
         {
             states.on_role_change(moment, &mut record);
         }
-        // Before the end, `servers_changed_by` and `needing_final_read` ignore all other kinds.
         let kind = moment.event.kind.name();
+        if kind == "persist"
+            && let Some(Step { what: What::Save { state, .. }, .. }) = to_step(moment)
+        {
+            states.context.values().note_save(state as usize, &states.window.restart_sizes);
+        }
+        // Before the end, `servers_changed_by` and `needing_final_read` ignore all other kinds.
         if moment.event.nanos < end
             && !matches!(kind, "wrote" | "started" | "fault_add_server" | "stopping")
         {
@@ -261,13 +271,23 @@ impl StateRecorder {
         };
         let size = text.len();
         if tracked.text != text || tracked.is_final != is_final {
-            let numbers = State { peer, is_mixed }.numbers();
-            let event = Event { kind: State::KIND, numbers, ..*moment.event };
-            record(&Moment { event: &event, origin: Origin::Event, text: Some(&text), ..*moment });
+            insert(State { peer, is_mixed }, &self.context.with_values(&text), moment, record);
+        }
+        if is_final
+            && let Some(view) =
+                sampler.sample(StateForm::View, peer, now, || self.context.view_of(peer))
+        {
+            insert(FinalView { peer }, &view, moment, record);
         }
         *tracked = TrackedState { text, is_final, ..TrackedState::default() };
         if self.focused_coverage().is_none_or(|focus| nanos >= *focus.range_nanos.start()) {
             self.budget.spend(size);
         }
     }
+}
+
+/// Records an event with the time, the thread and the call site of `moment`.
+fn insert<E: Declared>(new: E, text: &str, moment: &Moment<'_>, record: &mut Recorder) {
+    let event = Event { kind: E::KIND, numbers: new.numbers(), ..*moment.event };
+    record(&Moment { event: &event, origin: Origin::Event, text: Some(text), ..*moment });
 }

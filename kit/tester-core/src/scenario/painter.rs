@@ -91,7 +91,8 @@ impl PartyReader {
         match if_unlocked(|| peek_at(now, || self.context.state_of(server))) {
             Some(Ok(Some(text))) => self.descriptions.with(|latest| {
                 if latest[server].text != text {
-                    latest[server] = Description { fields: shorten(story::fields(&text)), text };
+                    let fields = shorten(story::fields(&self.context.with_values(&text)));
+                    latest[server] = Description { fields, text };
                 }
                 party.fields = latest[server].fields.clone();
             }),

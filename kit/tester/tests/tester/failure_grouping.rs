@@ -76,9 +76,11 @@ fn stderr_of(child: ChildTest) -> Option<String> {
 fn a_repeated_failure_has_its_message_and_no_replay() {
     let Some(output) = stderr_of(ChildTest::new()) else { return };
     for part in [
-        "--- FAIL: b_2B, seed 0x2a\n    no agreement\n    has the same symptom as a_2B; the cause may differ\n--- FAIL: other_part_2C, seed",
+        "--- FAIL: b_2B, seed 0x2a\n    no agreement\n    has the same symptom as a_2B; the cause may differ\n    LAB_SEED=0x2a ",
+        " b_2B -- --exact\n--- FAIL: other_part_2C, seed",
         "--- FAIL: f_2A, seed 0x2a\n    deadlock: this thread locks a mutex",
-        "\n    threads wait at the same lines as in e_X\nreplay of other_lock_2A",
+        "\n    threads wait at the same lines as in e_X\n    LAB_SEED=0x2a ",
+        " f_2A -- --exact\nreplay of other_lock_2A",
         "TODO d_X: as in c_2D\n",
         "replay of other_words_2B",
     ] {
@@ -179,7 +181,12 @@ fn a_killed_process_explains_how_to_get_its_deferred_report() {
     }
     let output = multi_test_output("a_killed_process_explains");
     assert!(!output.contains("--- FAIL: a_2B at "), "the report is not held: {output}");
-    for part in ["--- FAIL: a_2B, seed 0x", "\n    no agreement\n", "LAB_SEED repeats this run"] {
+    for part in [
+        "--- FAIL: a_2B, seed 0x",
+        "\n    no agreement\n",
+        "\n    LAB_SEED=0x",
+        " a_2B -- --exact\n",
+    ] {
         assert!(output.contains(part), "{part:?} is missing in:\n{output}");
     }
 }
@@ -206,7 +213,9 @@ fn of_several_tests_the_simplest_gets_the_report() {
     );
     assert!(output.contains("--- FAIL: a_X, seed "), "{output}");
     assert!(output.contains(" in simple_2B (4 tests with this symptom)"), "{output}");
-    assert_eq!(output.matches(" simple_2B -- --exact").count(), 1, "{output}");
+    // Each failure prints its command at once, and only a report repeats it.
+    assert_eq!(output.matches(" simple_2B -- --exact").count(), 2, "{output}");
+    assert_eq!(output.matches(" z_X -- --exact").count(), 1, "{output}");
 }
 
 #[test]

@@ -27,3 +27,4 @@ mod search;
 mod summary;
 mod systematic;
 mod teardown;
+mod values;

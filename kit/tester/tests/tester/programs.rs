@@ -80,6 +80,20 @@ fn failed_simulated_versions_give_one_warning() {
 }
 
 #[test]
+fn a_real_time_failure_ends_with_its_simulated_version() {
+    let Some(output) = ChildTest::new().env(FAILURE_VAR, "wrong").run(|| {
+        programs::warn_of_twin("programs::job_one");
+        tester::test_in_real_time("Test: processes", |_| fail!(WrongResult, "the count"));
+    }) else {
+        return;
+    };
+    let (_, real) = output.stderr.split_once("Test: processes").unwrap();
+    let (before, end) = real.rsplit_once("the simulated version job_one fails too:").unwrap();
+    assert!(before.contains("the count") && !before.contains("repeats"), "{before}");
+    assert!(end.contains("the fact") && end.ends_with(" programs::job_one -- --exact\n"), "{end}");
+}
+
+#[test]
 fn student_and_grader_get_a_failure_that_names_the_static() {
     let package = tempfile::tempdir().unwrap();
     fs::create_dir(package.path().join("src")).unwrap();

@@ -20,7 +20,8 @@ pub(crate) enum Proposal {
 impl Proposal {
     /// Returns the bytes that Raft sees.
     pub(crate) fn to_bytes(&self) -> Bytes {
-        if *self == Proposal::Empty { Bytes::new() } else { codec::encode(self).into() }
+        // Reports show these bytes as `7`, which is shorter than their value `{Int=7}`.
+        if *self == Proposal::Empty { Bytes::new() } else { codec::encode_opaque(self).into() }
     }
 
     /// Returns the integer in a command that Raft applied, if the command is an

@@ -89,7 +89,9 @@ fn is_summary_only(kind: &str) -> bool {
             kind,
             "access"
                 | "caller"
+                | "closed"
                 | "detail"
+                | "final_view"
                 | "enter"
                 | "leave"
                 | "rejected"

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use labrt::thread;
+use porcupine::Operation;
 
 use super::history::{Calls, History, RecordedCall};
 use super::linearizability;
@@ -56,6 +57,14 @@ impl<C, R: Calls> Client<C, R> {
         log::debug!(target: "CLNT", "{} receives {reply}", thread::label());
         note_result(|| reply.to_string());
         self.context.add_op();
+    }
+
+    /// Calls `read` with the operations that all clients have recorded so far.
+    pub(crate) fn with_history<T>(
+        &self,
+        read: impl FnOnce(&[Operation<R::Input, R::Output>]) -> T,
+    ) -> T {
+        self.history.with_operations(read)
     }
 
     pub(crate) fn context(&self) -> &Context {

@@ -106,7 +106,8 @@ impl<R: Calls> History<R> {
         !self.0.with(|record| std::mem::replace(&mut record.is_check_registered, true))
     }
 
-    /// Calls `read` with the history locked. It may be slow, so use this only after the run.
+    /// Calls `read` with the history locked. It may be slow, so use this only after the run or for a
+    /// failure.
     pub(super) fn with_operations<T>(
         &self,
         read: impl FnOnce(&[Operation<R::Input, R::Output>]) -> T,

@@ -1,11 +1,13 @@
 //! Checks histories of get and versioned put, and explains contradictory results.
 
+use std::collections::BTreeMap;
+
 use porcupine::versioned::VersionedOutput::{Maybe, NoKey, Value, Written, WrongVersion};
 use porcupine::versioned::{
     ReadAwareVersionedModel, VersionedInput, VersionedModel, VersionedOutput,
 };
 use porcupine::{Limits, Operation, Verdict};
-use record::{SuspectWrite, WriteRole};
+use record::{Finding, SuspectWrite, WriteRole, bundle};
 
 use crate::clients::value_format::Elided;
 use crate::clients::{self, Calls, CheckedPage, Frame};
@@ -72,6 +74,41 @@ impl Calls for VersionedCalls {
 }
 
 type VersionedOp = Operation<VersionedInput, VersionedOutput>;
+
+/// Finds the first put of a key whose value was read although it returned `WrongVersion`. Describes
+/// it, and directs the report of `finding` to that put and that read.
+pub(super) fn explain_rejected_put(
+    history: &[VersionedOp],
+    key: &str,
+    finding: &mut Finding,
+) -> Option<String> {
+    let own = || history.iter().filter(|it| it.input.key().to_string() == key);
+    let mut first_reads = BTreeMap::new();
+    for read in own() {
+        if let Value(_, version) = read.output {
+            first_reads.entry(version).or_insert(read);
+        }
+    }
+    for put in own().filter(|it| it.output == WrongVersion) {
+        if let VersionedInput::Put { value, version, .. } = &put.input
+            && let Some(read) = first_reads.get(&version.wrapping_add(1))
+            && let Some(line) = find_conflict(history, read, put)
+        {
+            let mut operation = bundle::Operation::default();
+            operation.client = read.client;
+            operation.call = read.call;
+            operation.ret = read.ret.max(put.ret);
+            finding.operations.push(operation);
+            finding.writes.push(SuspectWrite::new(
+                put.call,
+                &value.to_string(),
+                WriteRole::Rejected,
+            ));
+            return Some(line);
+        }
+    }
+    None
+}
 
 /// Describes the right result of an operation that treats a missing key as an existing one.
 fn explain_missing_key(history: &[VersionedOp], op: &VersionedOp) -> Option<String> {

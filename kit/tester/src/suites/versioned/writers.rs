@@ -6,9 +6,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::clerk::{Clerk, KvError};
-use super::history::{Client, Harness};
+use super::history::{Client, Harness, explain_rejected_put};
 use crate::{Amount, Helper, Node};
-use crate::{ensure, fail};
+use crate::{ensure, fail, finding};
 
 /// Counts of puts, by result.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -41,13 +41,21 @@ impl Puts {
         let version = client.get(key).map_or(0, |(_, version)| version);
         let Puts { ok, maybe } = self;
         let max = if is_exact { ok } else { ok + maybe };
-        ensure!(
-            (ok..=max).contains(&version),
-            WrongResult { key, expected: ok..=max, found: version },
+        if (ok..=max).contains(&version) {
+            return;
+        }
+        let mut finding = finding!(WrongResult { key, expected: ok..=max, found: version });
+        let mut message = format!(
             "{key:?} has version {version} after {ok} puts that succeeded and {maybe} that may \
              have; expected {}",
             if max == ok { ok.to_string() } else { format!("{ok} to {max}") }
         );
+        if let Some(line) = client.with_history(|all| explain_rejected_put(all, key, &mut finding))
+        {
+            // The chapters of kvsrv1 and kvraft1 have the same number for this rule.
+            message += &format!("\n{line}; such a put must change nothing (rule 4)");
+        }
+        crate::raise(finding, message);
     }
 }
 

@@ -1,17 +1,22 @@
-//! A serde adapter that detects `None`, which serde_json's formatter cannot tell from `()`.
+//! A serde adapter for what serde_json's formatter cannot see: it tells `None` from `()`, and a
+//! `Vec<u8>` from other lists.
 
-use std::cell::Cell;
+use std::any::type_name;
 
-use serde::ser::{self, Serialize, Serializer};
+use serde::ser::{self, Serialize, SerializeSeq, Serializer};
+
+use super::Shared;
+use crate::codec;
+use crate::values::MAX_VALUE_BYTES;
 
 type Name = &'static str;
 
-/// Wraps a serializer or a value, and sets the flag before each `None` at any depth.
-pub(super) struct NoneDetector<'a, T>(pub(super) T, pub(super) &'a Cell<bool>);
+/// Wraps a serializer or a value, and everything inside it.
+pub(super) struct Adapter<'a, T>(pub(super) T, pub(super) &'a Shared<'a>);
 
-impl<T: Serialize + ?Sized> Serialize for NoneDetector<'_, &T> {
+impl<T: Serialize + ?Sized> Serialize for Adapter<'_, &T> {
     fn serialize<S: Serializer>(&self, out: S) -> Result<S::Ok, S::Error> {
-        self.0.serialize(NoneDetector(out, self.1))
+        self.0.serialize(Adapter(out, self.1))
     }
 }
 
@@ -24,24 +29,47 @@ macro_rules! forward {
     )*};
     (wrappers: $($method:ident($($arg:ident: $ty:ty),*))*) => {$(
         fn $method<T: Serialize + ?Sized>(self, $($arg: $ty,)* v: &T) -> Result<S::Ok, S::Error> {
-            self.0.$method($($arg,)* &NoneDetector(v, self.1))
+            self.0.$method($($arg,)* &Adapter(v, self.1))
         }
     )*};
     (compounds: $($method:ident($($arg:ident: $ty:ty),*) -> $compound:ident)*) => {$(
-        type $compound = NoneDetector<'a, S::$compound>;
+        type $compound = Adapter<'a, S::$compound>;
         fn $method(self, $($arg: $ty),*) -> Result<Self::$compound, S::Error> {
-            Ok(NoneDetector(self.0.$method($($arg),*)?, self.1))
+            Ok(Adapter(self.0.$method($($arg),*)?, self.1))
         }
     )*};
 }
 
-impl<'a, S: Serializer> Serializer for NoneDetector<'a, S> {
+impl<'a, S: Serializer> Serializer for Adapter<'a, S> {
     type Ok = S::Ok;
     type Error = S::Error;
 
     fn serialize_none(self) -> Result<S::Ok, S::Error> {
-        self.1.set(true);
+        self.1.is_none.set(true);
         self.0.serialize_none()
+    }
+
+    fn collect_seq<I: IntoIterator<Item: Serialize>>(self, items: I) -> Result<S::Ok, S::Error> {
+        let items = items.into_iter();
+        if type_name::<I::Item>() == type_name::<&u8>()
+            && items.size_hint().0 <= MAX_VALUE_BYTES
+            && let Some(values) = self.1.values
+        {
+            // Generic code can read the items only by serializing them.
+            let mut bytes = Vec::new();
+            for item in items {
+                codec::append(&mut bytes, &item);
+            }
+            return match values.json(&bytes) {
+                Some(_) => self.0.serialize_bytes(&bytes),
+                None => self.0.collect_seq(&bytes),
+            };
+        }
+        let mut list = self.serialize_seq(None)?;
+        for item in items {
+            list.serialize_element(&item)?;
+        }
+        SerializeSeq::end(list)
     }
 
     forward! { scalars:
@@ -70,12 +98,12 @@ impl<'a, S: Serializer> Serializer for NoneDetector<'a, S> {
 /// Implements the trait of a compound's serializer, and wraps each item.
 macro_rules! forward_items {
     ($compound:ident: $($method:ident($($key:ident)?))*) => {
-        impl<S: ser::$compound> ser::$compound for NoneDetector<'_, S> {
+        impl<S: ser::$compound> ser::$compound for Adapter<'_, S> {
             type Ok = S::Ok;
             type Error = S::Error;
             $(fn $method<T>(&mut self, $($key: Name,)? item: &T) -> Result<(), S::Error>
             where T: Serialize + ?Sized {
-                self.0.$method($($key,)? &NoneDetector(item, self.1))
+                self.0.$method($($key,)? &Adapter(item, self.1))
             })*
             fn end(self) -> Result<S::Ok, S::Error> {
                 self.0.end()
