@@ -58,13 +58,13 @@ pub fn test_own<L: Lab>(test: impl Fn()) {
 /// As for [`test`](crate::test()).
 pub fn test_cases<C, F>(title: &str, cases: Vec<C>, play: F)
 where
-    C: Clone + Send + Sync + 'static,
+    C: Copy + Send + Sync + 'static,
     F: Fn(&Context, C) + Send + Sync + 'static,
 {
     let name = TestName::current(std::any::type_name::<F>(), title);
     let body = Arc::new(move |context: &Context| {
         note_simulator(context);
-        play(context, cases[context.select_case(cases.len())].clone());
+        play(context, cases[context.select_case(cases.len())]);
     });
     let test = Test { is_scripted: true, ..Test::new(name, body) };
     run_test(&test, &options(), must_run_serially(RunOptions::from_env()));
