@@ -12,8 +12,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// The size limit for the bytes of one value, and for its JSON.
 pub(crate) const MAX_VALUE_BYTES: usize = 64 << 10;
 
-/// A full table takes no further values. It never drops one, because a server's field would then
-/// seem to change from a value to bytes.
+/// A full table takes no further values. It makes no room, because a server's field would then seem
+/// to change from a value to bytes.
 const MAX_TABLE_BYTES: usize = 32 << 20;
 
 /// The memory that an entry needs for its node and its two allocations.
@@ -92,14 +92,16 @@ pub(crate) fn add(
     }
     // A `Serialize` may take a lock. If another thread holds it, a peek fails instead of waiting.
     let json = labrt::sync::peek_at(labrt::time::peek(), || describe(&values)).ok().flatten();
+    let json = json.filter(|json| !looks_like_bytes(json));
     values.table().insert(bytes, Entry { type_name, json: json.map(Arc::from) });
 }
 
 impl Table {
     /// Returns whether describing a value could change the table.
     fn needs(&self, type_name: &str, bytes: &[u8]) -> bool {
-        if let Some(known) = self.entries.get(bytes) {
-            return known.type_name != type_name && known.json.is_some();
+        let known = self.entries.get(bytes);
+        if let Some(known) = known.filter(|it| it.json.is_none() || it.type_name != type_name) {
+            return known.json.is_some();
         }
         if let Some((saved_type, wanted)) = &self.saved_state
             && *saved_type == type_name
@@ -108,9 +110,11 @@ impl Table {
         {
             return false;
         }
-        (1..=MAX_VALUE_BYTES).contains(&bytes.len())
-            && self.size < MAX_TABLE_BYTES
-            && !is_byte_string(bytes)
+        // Even one type can give two values equal bytes, for example with `skip_serializing_if`.
+        known.is_some()
+            || (1..=MAX_VALUE_BYTES).contains(&bytes.len())
+                && self.size < MAX_TABLE_BYTES
+                && !is_byte_string(bytes)
     }
 
     fn insert(&mut self, bytes: &[u8], new: Entry) {
@@ -128,4 +132,12 @@ impl Table {
 fn is_byte_string(bytes: &[u8]) -> bool {
     let Some((length, rest)) = bytes.split_first_chunk() else { return false };
     !rest.is_empty() && u64::from_le_bytes(*length) == rest.len() as u64
+}
+
+/// Returns whether a report would take a value for raw bytes: a long list of small numbers.
+fn looks_like_bytes(json: &str) -> bool {
+    let Some(list) = json.strip_prefix('[').and_then(|it| it.strip_suffix(']')) else {
+        return false;
+    };
+    list.split(',').all(|item| item.parse::<u8>().is_ok()) && list.split(',').count() >= 12
 }

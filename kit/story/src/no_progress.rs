@@ -91,7 +91,9 @@ impl Progress {
         if self.is_about_speed() {
             self.profiler.record(step, &self.threads, &self.rpc_stats);
         }
-        if step.t.saturating_add(loops::WINDOW_NANOS) >= self.end {
+        // A deadlock ends the run at once, perhaps just after an applier's loop over many entries.
+        let is_deadlock = self.finding.kind == FailureKind::Deadlock;
+        if !is_deadlock && step.t.saturating_add(loops::WINDOW_NANOS) >= self.end {
             self.loops.record(step);
         }
         let mut changes = String::new();

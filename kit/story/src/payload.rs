@@ -13,7 +13,7 @@ use crate::heuristics;
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
 pub(crate) const SHORT_LIST_LEN: usize = 30;
 
-/// A longer group is a list or a map, and not a tuple or a struct.
+/// A group with more items counts as a list or a map.
 const MAX_RECORD_ITEMS: usize = 8;
 
 /// Writes the JSON of a message as `term=1, entries=[]`. The JSON may be cut off.

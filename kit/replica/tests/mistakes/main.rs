@@ -28,7 +28,9 @@ fn line_of(code: &str) -> String {
 fn parse_report(output: &ChildOutput) -> (&str, &str) {
     let text = output.stderr.split_once("--- FAIL").expect("the test fails").1;
     let (report, rest) = text.split_once("LAB_SEED=").unwrap();
-    for word in ["course", "Go", "raft_state", "saved state", "ersister", "replica/src", "tester"] {
+    for word in
+        ["course", "Go", "raft_state", "saved state", "saved:", "ersister", "replica/src", "tester"]
+    {
         assert!(!report.contains(word), "{word} in {report}");
     }
     (rest.split(' ').next().unwrap(), report)

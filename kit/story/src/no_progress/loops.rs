@@ -21,14 +21,16 @@ struct Passes {
     finds_closed_channel: bool,
 }
 
-/// For each thread: its call sites since its last timeout or RPC.
+/// For each thread: its call sites since its last timeout, RPC or new operation.
 #[derive(Debug, Default)]
 pub(super) struct Loops(BTreeMap<u64, BTreeMap<String, Passes>>);
 
 impl Loops {
     pub(super) fn record(&mut self, step: &Step<'_>) {
         match (step.what, step.site) {
-            (What::Timer | What::Call { .. }, _) => _ = self.0.remove(&step.thread),
+            (What::Timer | What::Call { .. } | What::Enter { .. } | What::Operation { .. }, _) => {
+                self.0.remove(&step.thread);
+            }
             (What::Resume { .. } | What::Closed, Some(site)) => {
                 let sites = self.0.entry(step.thread).or_default();
                 let passes = sites.entry(site.to_string()).or_default();

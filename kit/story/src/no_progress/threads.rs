@@ -126,7 +126,8 @@ impl Threads {
             });
         }
         if lines.len() == 1 {
-            lines[0] = format!("S{server} was killed; the test finds none of its own threads");
+            lines[0] =
+                format!("S{server} was killed, and no thread that it started waits in your code");
         }
         lines
     }

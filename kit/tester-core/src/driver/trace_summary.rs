@@ -130,6 +130,10 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
         }
         failed.view_hint.clone_from(&again.view_hint);
         warnings::merge(&mut failed.warnings, &again.warnings);
+        if again.failure() == failed.failure() {
+            // Only these final states have the encoded values.
+            failed.state_details.clone_from(&again.state_details);
+        }
         if failed.finding.breach.is_none() && again.finding.breach.is_some() {
             // Only the replay compared the replicas. The summary must end where they diverge.
             failed.finding.breach = again.finding.breach;

@@ -53,7 +53,8 @@ impl Puts {
         if let Some(line) = client.with_history(|all| explain_rejected_put(all, key, &mut finding))
         {
             // The chapters of kvsrv1 and kvraft1 have the same number for this rule.
-            message += &format!("\n{line}; such a put must change nothing (rule 4)");
+            message +=
+                &format!("\n{line}; WrongVersion promises that a put has changed nothing (rule 4)");
         }
         crate::raise(finding, message);
     }
