@@ -73,7 +73,23 @@ pub(crate) fn add_to_outcome(test: &Test, failed: &mut Outcome) {
         return;
     }
     let _guard = RECORDING_LOCK.lock();
-    replay(test, failed, summarize);
+    if needs_steps || RunOptions::query().is_some() {
+        replay(test, failed, summarize);
+    } else {
+        replay_for_custom_report(test, failed);
+    }
+}
+
+/// Takes the custom report from a replay, which knows the contents of the messages. This report
+/// needs no steps and no states, which would take most of the time.
+fn replay_for_custom_report(test: &Test, failed: &mut Outcome) {
+    let (again, _) = replay_once(test, failed, None, StepConsumers::default());
+    if again.run.stats.hash == failed.run.stats.hash && again.failure() == failed.failure() {
+        failed.trace_summary = again.trace_summary;
+        failed.run.notes = again.run.notes;
+    } else {
+        failed.descriptions.push(NONDETERMINISM_NOTE.to_owned());
+    }
 }
 
 pub(super) fn search_passing_run(test: &Test, passed: &mut Outcome) {
@@ -124,7 +140,8 @@ fn replay(test: &Test, failed: &mut Outcome, summarize: bool) {
         Some(Window { records_leaders, coverage, ..state_window(failed, STATE_BUDGET_BYTES) }),
         None,
     ] {
-        let (again, mut consumers) = replay_once(test, failed, states.clone());
+        let (again, mut consumers) =
+            replay_once(test, failed, states.clone(), StepConsumers::new(failed));
         if again.run.stats.hash != failed.run.stats.hash {
             continue;
         }
@@ -208,7 +225,8 @@ fn finish_search(
     matches.notes = coverage.missed_state_notes();
     if let Some(focused) = coverage.for_focused_replay(end_nanos(failed)).map(Arc::new) {
         let window = Window { coverage: Some(Arc::clone(&focused)), ..window.clone() };
-        let (again, consumers) = replay_once(test, failed, Some(window));
+        let (again, consumers) =
+            replay_once(test, failed, Some(window), StepConsumers::new(failed));
         if let Some(search) = consumers.search
             && again.run.stats.hash == failed.run.stats.hash
         {
@@ -232,9 +250,10 @@ fn replay_once(
     test: &Test,
     failed: &Outcome,
     state_window: Option<Window>,
+    consumers: StepConsumers,
 ) -> (Outcome, StepConsumers) {
     let options = RunOptions { verbose: 0, bundle: None, ..failed.options.clone() };
-    let consumers = Arc::new(Shared::new(StepConsumers::new(failed)));
+    let consumers = Arc::new(Shared::new(consumers));
     let shared = Arc::clone(&consumers);
     let resumes_from =
         consumers.with(|it| if it.traced_threads.is_empty() { it.resumes_from() } else { 0 });
