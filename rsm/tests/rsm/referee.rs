@@ -6,6 +6,7 @@
 //! a model for the next parts of the lab.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 
@@ -181,6 +182,13 @@ struct Witness {
     /// The latest operation. It gives the snapshots different sizes and contents.
     latest: Option<Submission>,
     referee: Line,
+}
+
+// An `Rsm` with a state view may require `S: Debug` for all its methods.
+impl fmt::Debug for Witness {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Witness").field("count", &self.count).finish_non_exhaustive()
+    }
 }
 
 impl StateMachine for Witness {
