@@ -50,6 +50,11 @@ impl Lab for Play {
             run: |play, with| play.expect_got(with.party, &with.words[0]),
         },
         Command {
+            form: "expect CLIENT got VALUE or VALUE",
+            help: "check that it has one of two results",
+            run: |play, with| play.expect_one_of(with.party, &[&with.words[0], &with.words[1]]),
+        },
+        Command {
             form: "expect CLIENT got VALUE NUMBER",
             help: "check the value and the version of its get",
             run: |play, with| {
@@ -130,14 +135,26 @@ impl Play {
 
     /// Checks the result of a client's latest operation: a value at any version, `ok` or an error.
     pub(crate) fn expect_got(&self, client: usize, result: &str) {
-        if matches!(self.outcome(client), Outcome::Versioned(value, _) if value == result) {
+        self.expect_one_of(client, &[result]);
+    }
+
+    /// Like [`Self::expect_got`], but accepts any of these results.
+    pub(crate) fn expect_one_of(&self, client: usize, results: &[&str]) {
+        let outcome = self.outcome(client);
+        if matches!(&outcome, Outcome::Versioned(value, _) if results.contains(&value.as_str())) {
             return;
         }
-        // The parser has turned `Maybe` into `maybe`.
-        let errors = ["Maybe", "WrongVersion", "NoKey"];
-        let error = errors.into_iter().find(|error| error.eq_ignore_ascii_case(result));
-        self.expect_outcome(client, &error.unwrap_or(result));
+        let results = Vec::from_iter(results.iter().map(|result| restore_capitals(result)));
+        let found = outcome.to_string();
+        let expected = if results.contains(&found.as_str()) { found } else { results.join(" or ") };
+        self.expect_outcome(client, &expected);
     }
+}
+
+/// The parser has turned `Maybe` into `maybe`.
+fn restore_capitals(result: &str) -> &str {
+    let errors = ["Maybe", "WrongVersion", "NoKey"];
+    errors.into_iter().find(|error| error.eq_ignore_ascii_case(result)).unwrap_or(result)
 }
 
 fn note_version(known: &Shared<u64>, key: &str, version: u64) {
