@@ -10,6 +10,8 @@ use std::{fs, thread};
 
 use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
 use parking_lot::{Condvar, Mutex};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
 use tester::{ms, test_in_virtual_time};
 
 use crate::check_examples;
@@ -162,6 +164,20 @@ fn a_guest_waits_for_the_meal_or_for_the_end_of_the_order() {
             assert_eq!(order(&kitchen, "cake".into()), None);
         });
     });
+}
+
+fn pack<T: Serialize>(id: u64, value: &T) -> Vec<u8> {
+    labrpc::codec::encode(&(id, value)) // A reference is encoded like its value.
+}
+
+fn unpack<T: DeserializeOwned>(bytes: &[u8]) -> (u64, T) {
+    labrpc::codec::decode(bytes).expect("`pack` encoded these bytes")
+}
+
+#[test]
+fn a_borrowed_value_is_decoded_as_an_owned_one() {
+    let dish = "soup".to_owned();
+    assert_eq!(unpack::<String>(&pack(7, &dish)), (7, dish));
 }
 
 fn wait_for_mail(look: impl Fn() -> bool, dead: &AtomicBool) -> bool {
