@@ -22,7 +22,7 @@ fn breaks(rule: &str) -> bool {
 }
 
 /// Returns whether a step of a chapter's plan is not written yet. With `raft-before-2b4`, Raft
-/// lacks step 4 of part 2B and all later steps.
+/// lacks step 4 of part 2B and all later steps. `bughunt --plans` tries these switches.
 #[allow(dead_code, reason = "only some labs have half-finished code")]
 fn lacks(step: &str) -> bool {
     let (plan, _) = step.rsplit_once('-').expect("the name ends with the step");

@@ -4,6 +4,7 @@
 mod cases;
 mod cause;
 mod header;
+mod plans;
 
 use std::path::{Path, PathBuf};
 
@@ -14,6 +15,7 @@ use crate::files::error_context;
 use crate::runner::workspace::PLAIN_SOLUTION_PREFIX;
 pub(crate) use cases::{Fact, Occurrences, Pattern, ReportCase, ReportCases};
 pub(crate) use header::{Bug, BugKind, Effect, Expectation, Switch, TestFilter};
+pub(crate) use plans::{Plan, Step};
 
 /// The folder of the catalogue in the workspace.
 pub(crate) const FOLDER: &str = "course/bugs";
@@ -54,6 +56,16 @@ impl Patch {
         match &self.expect {
             Expectation::AsLabelled { tests, cases: Some(cases), .. } => {
                 Some((&tests[0].binary, cases))
+            }
+            _ => None,
+        }
+    }
+
+    /// Returns the test binary and the plans, if the header has `Plan:` lines.
+    pub(crate) fn plans(&self) -> Option<(&str, &[Plan])> {
+        match &self.expect {
+            Expectation::AsLabelled { tests, plans, .. } if !plans.is_empty() => {
+                Some((&tests[0].binary, plans))
             }
             _ => None,
         }
@@ -224,6 +236,9 @@ mod tests {
             ("as labelled", "Missed: a b\n", &split, "`Missed:` names b, which is not a split"),
             ("as labelled", "Caught: a\n", &split, "the form is `BUG in TEST`"),
             ("as labelled", "Caught: a in t\nCaught: a in u\n", &split, "a has a test already"),
+            ("as labelled", "Plan: a\n", &split, "the form is `CHAPTER with PREFIX`"),
+            ("as labelled", "Plan: a with b\nStep: x passes t\n", &split, "the form is `NUMBER "),
+            ("as labelled", "Plan: a with b\nStep: 1 1 exempt: c\n", &split, "1 is repeated"),
             ("as labelled", "Facts: a: b\n", &split, "the form is `BUG in TEST: "),
             ("as labelled", "Facts: a in t: b;\n", &split, "a fact or a part of it is empty"),
             ("as labelled", "Facts: a in t: b\n", &split, "lacks the line `Leak: ...`"),

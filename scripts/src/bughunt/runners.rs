@@ -13,8 +13,9 @@ use crate::runner::{Clock, Runner};
 #[derive(Debug)]
 pub(super) struct Runners {
     pub(super) with_views: Runner,
-    /// `None` unless the user has asked for it.
-    without_views: Option<Runner>,
+    pub(super) without_views: Runner,
+    /// Whether the user has asked what the tests catch without views.
+    retries_without_views: bool,
 }
 
 impl Runners {
@@ -33,14 +34,18 @@ impl Runners {
             runner.checks_state = has_views;
             anyhow::Ok(runner)
         };
-        let without_views = if options.without_views { Some(runner(false)?) } else { None };
-        Ok(Runners { with_views: runner(true)?, without_views })
+        Ok(Runners {
+            with_views: runner(true)?,
+            without_views: runner(false)?,
+            retries_without_views: options.without_views,
+        })
     }
 
     /// Returns the runner for a second search, if a view has caused this failure. Views do not
     /// change a run, so any other failure happens without them too.
     pub(super) fn for_retry_without_views(&self, kind: FailureKind) -> Option<&Runner> {
-        self.without_views.as_ref().filter(|_| kind == FailureKind::BrokenRule)
+        let retries = self.retries_without_views && kind == FailureKind::BrokenRule;
+        retries.then_some(&self.without_views)
     }
 }
 

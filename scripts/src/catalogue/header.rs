@@ -8,6 +8,7 @@ use anyhow::{Context, Result, bail};
 
 use super::cases::{ReportCase, ReportCases};
 use super::cause;
+use super::plans::Plan;
 
 /// The expected outcome of the tests with a patch applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +24,12 @@ pub(crate) enum Expectation {
         reports: Vec<String>,
     },
     /// The patch has several switches, each labelled with its expected outcome.
-    AsLabelled { tests: Vec<TestFilter>, splits: Vec<Switch>, cases: Option<ReportCases> },
+    AsLabelled {
+        tests: Vec<TestFilter>,
+        splits: Vec<Switch>,
+        plans: Vec<Plan>,
+        cases: Option<ReportCases>,
+    },
 }
 
 /// Selects the tests whose paths contain `text`, in one test binary of `plain-tests`.
@@ -118,7 +124,8 @@ impl Expectation {
                 if splits.is_empty() {
                     bail!("the patch adds no line `split!(...)` and no call `breaks(...)`");
                 }
-                Expectation::AsLabelled { tests, splits, cases: fields.parse_cases()? }
+                let plans = fields.parse_plans()?;
+                Expectation::AsLabelled { tests, splits, plans, cases: fields.parse_cases()? }
             }
             _ => bail!("`Expect:` is not caught, passes, fails with processes or as labelled"),
         };
@@ -162,6 +169,19 @@ impl<'a> HeaderParser<'a> {
         }
         let package = name.split('/').next().unwrap_or(name).to_owned();
         Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), guarantee, kind, cause })
+    }
+
+    /// Parses the `Plan:` lines, each with its `Step:` lines.
+    fn parse_plans(&mut self) -> Result<Vec<Plan>> {
+        let mut plans = Vec::new();
+        while let Some(line) = self.optional_field("Plan") {
+            let mut plan = Plan::parse(line).with_context(|| format!("`Plan: {line}`"))?;
+            while let Some(line) = self.optional_field("Step") {
+                plan.add_steps(line).with_context(|| format!("`Step: {line}`"))?;
+            }
+            plans.push(plan);
+        }
+        Ok(plans)
     }
 
     /// Parses the `Facts:` lines and the fields that go with them, if any.

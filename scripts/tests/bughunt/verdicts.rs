@@ -263,3 +263,40 @@ fn bugs_caught_only_by_state_checks_are_listed() {
     let line = "2 caught, 1 of them also without views; only with views: raft/seen\n";
     assert!(stdout.ends_with(line), "{stdout}");
 }
+
+/// Step 1 has a good test. It misses step 3 with seed 5, and step 5 without views. After step 7,
+/// it still needs a later step.
+const HALF_FINISHED_CODE: &str = r#"let breaks = |_| false;
+    breaks("vote:1") || match &*std::fs::read_to_string("SPLIT").unwrap() {
+        "before-1" | "before-7" | "before-8" => true,
+        "before-3" => !std::env::var("LAB_SEED").unwrap().ends_with('5'),
+        "before-5" => std::env::var("LAB_VIEWS").is_err(),
+        _ => false,
+    }"#;
+
+#[test]
+fn a_step_of_a_plan_needs_a_test_that_fails_before_it_and_passes_after_it() {
+    let header = "Plan: vote with before-\nStep: 1 3 5 7 passes votes_X\nStep: 2 exempt: no code\n";
+    let sandbox = sandbox(&[("rules/vote", "as labelled", header, HALF_FINISHED_CODE)]);
+    let step = |number| format!("\n**Step {number}: a.** Run `cargo test -p raft -- votes_X`.\n");
+    let chapter = [1, 2, 3, 5, 7].map(step).concat();
+    sandbox.write("book/src/labs/vote.md", &chapter);
+    let rows = "| step | without it | with it |\n|---|---|---|\n\
+                | vote step 1 | votes_X fails | 1 of 1 pass |\n\
+                | vote step 2 | exempt: no code | |\n\
+                | vote step 3 | NO TEST fails with each seed | 1 of 1 pass |\n\
+                | vote step 5 | NO TEST fails with each seed | 1 of 1 pass |\n\
+                | vote step 7 | votes_X fails | 0 of 1 pass; FAILED votes_X, seed 1 |\n\
+                == not as expected: vote step 3, vote step 5, vote step 7\n";
+    assert_eq!(sandbox.run(1, "--plans").stdout, rows);
+
+    let named_too_late = chapter.replace("7: a.**", "7: a.**\n## The rules\n");
+    for (chapter, error) in [
+        (named_too_late, "step 7 of vote has no command `cargo test -p raft votes_X`"),
+        (chapter + &step(8), "vote has the steps [1, 2, 3, 5, 7, 8], but the header has [1, "),
+    ] {
+        sandbox.write("book/src/labs/vote.md", &chapter);
+        let stderr = sandbox.run(2, "--plans").stderr;
+        assert!(stderr.contains(error), "{stderr}");
+    }
+}

@@ -1,0 +1,55 @@
+//! Parses what the steps of a chapter's plan promise (see `docs/bugs.md`).
+
+use std::collections::BTreeMap;
+
+use anyhow::{Context, Result, ensure};
+
+/// The plan of one chapter.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Plan {
+    /// The name of the chapter's file, without `.md`.
+    pub(crate) chapter: String,
+    /// What precedes the number in the switch of a step, such as `raft-before-2b`.
+    prefix: String,
+    /// The steps by their numbers.
+    pub(crate) steps: BTreeMap<u32, Step>,
+}
+
+/// What a step promises.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Step {
+    /// The tests that these filters of `cargo test` select pass after the step, but not before it.
+    Passes(Vec<String>),
+    /// The step is not checked, for this reason.
+    Exempt(String),
+}
+
+impl Plan {
+    /// Reads `CHAPTER with PREFIX`.
+    pub(super) fn parse(line: &str) -> Result<Self> {
+        let parts = line.split_once(" with ");
+        let (chapter, prefix) = parts.context("the form is `CHAPTER with PREFIX`")?;
+        Ok(Plan { chapter: chapter.to_owned(), prefix: prefix.to_owned(), steps: BTreeMap::new() })
+    }
+
+    /// Reads `NUMBER passes FILTER...` or `NUMBER... exempt: REASON`.
+    pub(super) fn add_steps(&mut self, line: &str) -> Result<()> {
+        const SYNTAX_ERROR: &str = "the form is `NUMBER passes TEST` or `NUMBER exempt: REASON`";
+        let (numbers, step) = if let Some((numbers, reason)) = line.split_once(" exempt: ") {
+            (numbers, Step::Exempt(reason.to_owned()))
+        } else {
+            let (number, filters) = line.split_once(" passes ").context(SYNTAX_ERROR)?;
+            (number, Step::Passes(filters.split_whitespace().map(str::to_owned).collect()))
+        };
+        for number in numbers.split_whitespace() {
+            let number = number.parse().ok().context(SYNTAX_ERROR)?;
+            ensure!(self.steps.insert(number, step.clone()).is_none(), "step {number} is repeated");
+        }
+        Ok(())
+    }
+
+    /// Returns the switch that removes this step and all later ones.
+    pub(crate) fn switch_before(&self, step: u32) -> String {
+        format!("{}{step}", self.prefix)
+    }
+}
