@@ -70,7 +70,7 @@ pub(super) fn run(
     Ok(wrong.is_empty())
 }
 
-/// Checks that the header has the same steps as the chapter, and only tests that these steps run.
+/// Checks that the header has the same steps as the chapter, and the same tests for them.
 fn compare_with_chapter(root: &Path, lab: &str, plan: &Plan) -> Result<()> {
     let name = &plan.chapter;
     let path = root.join(chapter::FOLDER).join(format!("{name}.md"));
@@ -88,6 +88,12 @@ fn compare_with_chapter(root: &Path, lab: &str, plan: &Plan) -> Result<()> {
             ensure!(
                 written[number].contains(&filter.as_str()),
                 "step {number} of {name} has no command `cargo test -p {lab} {filter}`"
+            );
+        }
+        for word in written[number].iter().filter(|word| !word.starts_with('-')) {
+            ensure!(
+                filters.iter().any(|filter| filter == word),
+                "step {number} of {name} runs {word}, but its line `Step:` lacks this filter"
             );
         }
     }

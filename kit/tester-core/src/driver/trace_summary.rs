@@ -73,7 +73,8 @@ pub(crate) fn add_to_outcome(test: &Test, failed: &mut Outcome) {
         return;
     }
     let _guard = RECORDING_LOCK.lock();
-    if needs_steps || RunOptions::query().is_some() {
+    // A broken invariant needs the states, from which the replay finds its cause.
+    if needs_steps || RunOptions::query().is_some() || failed.finding.breach.is_some() {
         replay(test, failed, summarize);
     } else {
         replay_for_custom_report(test, failed);
@@ -84,11 +85,12 @@ pub(crate) fn add_to_outcome(test: &Test, failed: &mut Outcome) {
 /// needs no steps and no states, which would take most of the time.
 fn replay_for_custom_report(test: &Test, failed: &mut Outcome) {
     let (again, _) = replay_once(test, failed, None, StepConsumers::default());
-    if again.run.stats.hash == failed.run.stats.hash && again.failure() == failed.failure() {
-        failed.trace_summary = again.trace_summary;
-        failed.run.notes = again.run.notes;
-    } else {
+    if again.run.stats.hash != failed.run.stats.hash {
         failed.descriptions.push(NONDETERMINISM_NOTE.to_owned());
+    } else if again.failure() == failed.failure() {
+        failed.trace_summary = again.trace_summary;
+        failed.state_details = again.state_details;
+        failed.run.notes = again.run.notes;
     }
 }
 
