@@ -248,8 +248,8 @@ pub fn value(mut json: &str) -> String {
         let token;
         (token, json) = rest.split_at(string_at(rest).map_or(1, str::len));
         let name = token.get(1..token.len() - 1).unwrap_or_default();
-        match before.strip_suffix(" {") {
-            // labrpc puts a space before an encoded value.
+        // labrpc puts a space before an encoded value. A space after a word is part of a sentence.
+        match before.strip_suffix(" {").filter(|it| !it.ends_with(is_identifier_char)) {
             Some(before) => text.extend([before, "{"]),
             None => text += before,
         }
