@@ -82,7 +82,7 @@ pub(crate) fn add_to_outcome(test: &Test, failed: &mut Outcome) {
 }
 
 /// Takes the custom report from a replay, which knows the contents of the messages. This report
-/// needs no steps and no states, which would take most of the time.
+/// needs no steps and no states.
 fn replay_for_custom_report(test: &Test, failed: &mut Outcome) {
     let (again, _) = replay_once(test, failed, None, StepConsumers::default());
     if again.run.stats.hash != failed.run.stats.hash {
