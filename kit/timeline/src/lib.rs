@@ -42,7 +42,11 @@ pub use record::bundle;
 pub use record::trace::{Event, events};
 
 const TEMPLATE: &str = include_str!("page/page.html");
-const STYLE: &str = include_str!("page/page.css");
+const STYLE: &str = concat!(include_str!("page/terms.css"), include_str!("page/page.css"));
+
+/// The style sheet with the colour of each term, which the page of `lab play` shares.
+#[doc(hidden)]
+pub const TERM_COLOURS: &str = include_str!("page/terms.css");
 
 /// The script's files, in the order in which they run.
 const SCRIPTS: [&str; 18] = [

@@ -293,6 +293,8 @@ def check_cause(browser, dslogs, folder):
     assert "on the side S1" in text("#logs"), text("#logs")
     assert "<img src=x>" in text("#states") and "on the side S1" in text("#states"), text("#states")
     assert text("#logs .faulty") == "#16"
+    runs = "return [...document.querySelectorAll('#logs .entry')].map(it => it.textContent)"
+    assert browser.run(runs) == ["#1..#15 of T1", "#16 of T1", "#17..#300 of T1"], browser.run(runs)
     assert browser.run("return byId('dimming').hidden && !things.some(isDimmed)")
     browser.run("byId('cause').querySelector('div').click()")
     assert text("#states tr:last-child") == "votenone" and "on the side" not in text("#states")

@@ -22,11 +22,10 @@ const BAND = { leader: 16, candidate: 9, follower: 4 };
 const MIDDLE = 22;
 /** The least distance in pixels of two marks. */
 const MARK = 12;
-/** Colours that colour-blind people can tell apart, with the colour of text on them. */
-const TERMS = [
-  ["#0072b2", "#fff"], ["#e69f00", "#000"], ["#009e73", "#fff"],
-  ["#cc79a7", "#000"], ["#56b4e9", "#000"], ["#8a6d3b", "#fff"],
-];
+const styleValue = (name) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
+/** The colours of `terms.css`, each with the colour of text on it. */
+const TERMS = Array.from({ length: Number(styleValue("term-count")) }, (_, i) =>
+  [styleValue(`term-${i}`), styleValue(`on-term-${i}`)]);
 
 const hiddenTopics = new Set(["storage"]);
 const state = { cursor: failedAt || end, selected: null, hovered: null, lane: null };
@@ -35,9 +34,8 @@ let ink = {};
 
 /** Reads the colours of the style sheet; call this after a change of the theme. */
 function readColours() {
-  const style = getComputedStyle(document.documentElement);
   for (const name of ["page", "panel", "ink", "soft", "rule", "alarm", "alarm-soft", "refusal", "chosen", "moment"]) {
-    ink[name] = style.getPropertyValue(`--${name}`).trim();
+    ink[name] = styleValue(name);
   }
 }
 

@@ -40,6 +40,20 @@ function logsAt(t) {
   return logs;
 }
 
+/** Splits a log into runs of entries that look alike. Each index in `singles` is a run of its own. */
+function runsOf(log, singles) {
+  const runs = [];
+  for (let at = 1; at <= log.last; at++) {
+    const term = log.terms.get(at);
+    const look = { term, isInSnapshot: at <= log.base, isCommitted: at <= log.commit, isApplied: at <= log.applied };
+    const run = runs.at(-1);
+    const isAlike = run && Object.keys(look).every((name) => run[name] === look[name]);
+    if (isAlike && !singles.includes(at) && !singles.includes(at - 1)) run.last = at;
+    else runs.push({ first: at, last: at, ...look });
+  }
+  return runs;
+}
+
 /**
  * Returns the index that a failure is about: the first one that these servers commit with two
  * terms, or the one that a server applies at the moment of the failure.

@@ -3,8 +3,6 @@
 //
 // All text of the bundle goes into the page as text nodes, never as HTML.
 
-/** The width of a log entry in pixels. */
-const COLUMN = 40;
 /** The number of debug lines before the cursor. */
 const LINES = 120;
 /** The number of earlier operations that explain an operation. */
@@ -159,8 +157,9 @@ function showLogs() {
   const groups = groupsOfServers().filter((group) => group.some(([id]) => logs.get(id)?.last));
   const mayBeOld = !knowsRoles(knownMoment() - ONE_STEP) && lastView >= 0;
   const title = mayBeOld ? `Logs as read at ${seconds(lastView, 1e6)}` : `Logs at ${seconds(knownMoment())}`;
-  panel.replaceChildren(make("h2", title), ...groups.map((group) => tableOfGroup(group, logs)),
-    make("p", "Solid border: committed. Underlined: applied. The number is the term."));
+  panel.replaceChildren(make("h2", title));
+  for (const group of groups) showLogsOfGroup(group, logs);
+  panel.append(make("p", "Solid border: committed. Underlined: applied."));
 }
 
 /** Returns the role of a server at the cursor, and what keeps it from the others. */
@@ -170,37 +169,41 @@ function statusOf(id, lane) {
   return [role && `${role.role} T${role.term}`, ...faults].filter(Boolean).join(", ");
 }
 
-/** Shows the entries around the one in the search field, or around the faulty one, or the last. */
-function tableOfGroup(group, logs) {
-  const last = Math.max(0, ...group.map(([id]) => logs.get(id)?.last ?? 0));
-  const columns = Math.max(4, Math.floor((byId("logs").clientWidth - 150) / COLUMN));
+/** Shows each log in one line. If the lines are too long, their oldest runs show only the term. */
+function showLogsOfGroup(group, logs) {
   const faulty = data.is_stalled ? undefined : faultyIndex(group.map(([id]) => id));
-  const wanted = Number(/^#(\d+)$/.exec(search.text)?.[1] ?? faulty ?? last);
-  const from = Math.max(1, Math.min(last - columns + 1, wanted - Math.floor(columns / 2)));
-  const indexes = Array.from({ length: Math.max(0, Math.min(columns, last - from + 1)) }, (_, i) => from + i);
+  const found = Number(/^#(\d+)$/.exec(search.text)?.[1]);
   const table = make("table");
-  const head = make("tr");
-  head.append(make("th", ""), make("th", "role"), ...indexes.map((at) =>
-    make("th", `#${at}`, { className: at === faulty ? "faulty" : "" })));
-  table.append(head, ...group.map(([id, lane]) => rowOfServer(id, lane, logs.get(id) ?? emptyLog(), indexes)));
-  return table;
+  const rows = [];
+  for (const [id, lane] of group) {
+    const cell = make("td");
+    for (const run of runsOf(logs.get(id) ?? emptyLog(), [faulty, found])) cell.append(boxOfRun(run, faulty, found));
+    table.insertRow().append(make("th", lane.title ?? lane.name), make("th", statusOf(id, lane), { className: "status" }), cell);
+    rows.push([...cell.children]);
+  }
+  if (faulty !== undefined) table.createCaption().append("Probably at fault: ", make("b", `#${faulty}`, { className: "faulty" }));
+  const panel = byId("logs");
+  panel.append(table);
+  const isTooWide = () => table.offsetWidth > panel.firstChild.offsetWidth;
+  // The table of the states has the roles too.
+  if (isTooWide() && readings.size) for (const cell of table.querySelectorAll(".status")) cell.remove();
+  // The last box shows how long a log is, so it comes last.
+  const lastBoxes = rows.map((boxes) => boxes.pop());
+  while (rows.some((boxes) => boxes.length) && isTooWide()) {
+    for (const boxes of rows) boxes.shift()?.classList.add("short");
+  }
+  if (isTooWide()) for (const box of lastBoxes) box?.classList.add("short");
 }
 
-function rowOfServer(id, lane, log, indexes) {
-  const row = make("tr");
-  row.append(make("th", lane.title ?? lane.name), make("th", statusOf(id, lane)));
-  for (const at of indexes) {
-    const term = log.terms.get(at);
-    const cell = make("td", term === undefined ? (at <= log.base ? "◆" : "") : `T${term}`);
-    if (term !== undefined) {
-      cell.className = ["entry", at <= log.commit && "committed", at <= log.applied && "applied",
-        search.text === `#${at}` && "found"].filter(Boolean).join(" ");
-      [cell.style.background, cell.style.color] = termColour(term);
-      cell.onclick = () => follow(`#${at}`);
-    }
-    row.append(cell);
-  }
-  return row;
+function boxOfRun({ first, last, term, isInSnapshot, isCommitted, isApplied }, faulty, found) {
+  const range = first === last ? `#${first}` : `#${first}..#${last}`;
+  const box = make("span", undefined, { onclick: () => follow(`#${first}`) });
+  box.append(make("span", `${range} of `), term === undefined ? (isInSnapshot ? "◆" : "?") : `T${term}`);
+  box.title = box.textContent;
+  box.className = ["entry", isCommitted && "committed", isApplied && "applied",
+    first === found && "found", first === faulty && "at-fault"].filter(Boolean).join(" ");
+  if (term !== undefined) [box.style.background, box.style.color] = termColour(term);
+  return box;
 }
 
 /** Shows the debug lines around the cursor. Lines after the cursor are grey. */
