@@ -1,5 +1,6 @@
 //! All code that differs between operating systems.
 
+mod browser;
 #[cfg(target_os = "linux")]
 mod linux;
 #[cfg(unix)]
@@ -7,11 +8,11 @@ mod unix;
 #[cfg(windows)]
 mod windows;
 
-use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
 
+pub(crate) use browser::open_in_browser;
 #[cfg(target_os = "linux")]
 pub(crate) use linux::*;
 #[cfg(not(target_os = "linux"))]
@@ -38,19 +39,6 @@ pub(crate) enum KillReason {
     FileSizeLimit,
     /// None of the process's own limits.
     System,
-}
-
-/// Tries to show a page in the user's browser, or in the program that `BROWSER` names.
-pub(crate) fn open_in_browser(url: &str) {
-    let opener = match std::env::consts::OS {
-        "windows" => "explorer",
-        "macos" => "open",
-        _ => "xdg-open",
-    };
-    let mut command = Command::new(std::env::var_os("BROWSER").unwrap_or(opener.into()));
-    command.arg(url).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-    // The opener may run as long as the browser, whose other tabs must survive our Ctrl-C.
-    std::thread::spawn(move || shield_from_ctrl_c(&mut command).status());
 }
 
 /// Returns an error on Windows, saying that `program` needs Unix.

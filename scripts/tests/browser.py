@@ -9,6 +9,7 @@ Paxos is played in this repository. Each flow leaves a screenshot, WORKSPACE/FLO
 
 import contextlib
 import pathlib
+import re
 import runpy
 import shutil
 import signal
@@ -19,6 +20,11 @@ import time
 KIT = pathlib.Path(__file__).resolve().parents[2]
 WEBDRIVER = runpy.run_path(str(KIT / "kit/timeline/tests/browser.py"))
 MARKUP = "</script><h6>x"
+END = "\ue010"
+COVERED_CAPTIONS = """
+    const boxes = selector => [...document.querySelectorAll(selector)].map(it => it.getBoundingClientRect());
+    const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
+    return boxes('.words').filter(words => boxes('.dot circle').some(dot => overlap(words, dot)))"""
 
 
 class Page(WEBDRIVER["Browser"]):
@@ -28,7 +34,10 @@ class Page(WEBDRIVER["Browser"]):
 
     def resize(self, width, height):
         size = {"width": width, "height": height, "deviceScaleFactor": 1, "mobile": False}
-        self.send("POST", "/goog/cdp/execute", {"cmd": "Emulation.setDeviceMetricsOverride", "params": size})
+        self.devtools("Emulation.setDeviceMetricsOverride", size)
+
+    def devtools(self, command, parameters):
+        return self.send("POST", "/goog/cdp/execute", {"cmd": command, "params": parameters})
 
     def wait(self, condition="document.body.dataset.busy === 'false'"):
         deadline = time.monotonic() + 600
@@ -75,15 +84,28 @@ class Page(WEBDRIVER["Browser"]):
 
 
 @contextlib.contextmanager
-def serve(page, root, *arguments):
-    command = [root / "scripts/lab", "play", *arguments, "--web"]
+def serve(page, root, *arguments, verb="play"):
+    command = [root / "scripts/lab", verb, *arguments, "--web"]
     with subprocess.Popen(command, cwd=root, stdout=subprocess.PIPE, text=True) as server:
         try:
-            url = server.stdout.readline().split()[-1]
+            url = next(line for line in server.stdout if line.startswith("Open ")).split()[-1]
             page.visit(url)
             yield url
         finally:
             server.send_signal(signal.SIGINT)
+
+
+@contextlib.contextmanager
+def edited(root, old, new):
+    """Plants a bug in the workspace's Raft."""
+    source = root / "raft/src/raft.rs"
+    code = source.read_text()
+    assert code.count(old) == 1, old
+    source.write_text(code.replace(old, new))
+    try:
+        yield
+    finally:
+        source.write_text(code)
 
 
 def lost_entry(page, root):
@@ -91,7 +113,7 @@ def lost_entry(page, root):
     with serve(page, root, "raft") as url:
         page.choose("S0", "Time out", "Deliver all", "Deliver all")
         page.expect(".leads", "S0")
-        page.expect("#caption", "S0 now leads")
+        page.expect("#caption", "S0 now leads. To give the cluster work, click S0 and choose “Start a command”.")
         page.choose("S0", "Cut off from the others", "S0", "Start a command", "Drop all")
         page.choose("S1", "Time out", "Deliver all", "Deliver all", "S1", "Start a command", "Heal")
         assert page.texts(log_of_s0) == ["1 a"]
@@ -124,14 +146,73 @@ def lost_entry(page, root):
 
 def keyboard(page, root):
     tab = "\ue004"
-    with serve(page, root, "raft", "raft/scenarios/split-vote.scenario"):
+    with serve(page, root, "raft", "split-vote"):
         page.expect("#caption", "A split vote")
         script = page.texts("#script li")
         page.keys("Right", "Left", "3", "Enter")
-        page.keys(*[tab] * 5, "Enter", "Enter")
+        page.keys(*[tab] * 6, "Enter", "Enter")
         assert page.texts("#script li") == ["servers 4", "timeout S3", "deliver S3 to S0", "deliver S0 to S3"]
         page.choose("Back to the file")
         assert page.texts("#script li") == script
+        page.keys("?")
+        page.expect("dialog[open]", "Play or pause")
+        page.choose("Close")
+        assert not page.texts("dialog[open]")
+
+
+def menu_without_storage(page, root):
+    blocked = "for (const it of ['localStorage', 'sessionStorage']) Object.defineProperty(window, it, { get() { throw Error('insecure') } })"
+    script = page.devtools("Page.addScriptToEvaluateOnNewDocument", {"source": blocked})
+    with serve(page, root, "raft"):
+        page.choose("S0", "Time out", "Scenarios…", "split-vote", "Scenarios…", "figure-8")
+        page.keys(END)
+        assert page.texts("#logs tr:nth-child(-n+3) td.entry") == ["1 a", "1 x", "1 a", "2 y", "4 z"]
+        page.choose("Restore the replaced lines")
+        assert page.texts("#script li") == ["servers 3", "timeout S0"]
+    page.devtools("Page.removeScriptToEvaluateOnNewDocument", script)
+
+
+def time_and_fields(page, root):
+    def field(name):
+        return page.run(f"""return [...[...document.querySelectorAll('#fields tr')]
+            .find(row => row.cells[0].textContent === '{name}').cells].slice(1).map(it => it.textContent)""")
+
+    def ms_to_timeout():
+        return int(re.match(r"in (\d+) ms", field("timer")[1])[1])
+
+    with serve(page, root, "raft"):
+        page.choose("New cluster…", "5")
+        names, first = page.texts("#fields th"), ms_to_timeout()
+        page.type("tick S1 250ms")
+        assert page.texts("#S0 .clock, #S1 .clock") == ["0.000 s", "0.250 s"]
+        assert ms_to_timeout() == first - 250 and not page.texts("#fields mark")
+
+        # A heartbeat restarts the timeout, which takes 300 to 600 ms.
+        page.type("elect S0 by S2 S3")
+        page.choose("S0", "Start a command", "S0", "Run its clock for 100 ms", "Deliver all")
+        assert 300 <= ms_to_timeout() <= 600 and len(page.texts("#fields mark time")) == 4
+        page.choose("Deliver all")
+        assert field("next_index")[0].startswith("[1, 2, 2, 2, 2]") and page.texts("#fields th") == names
+        assert page.run("const it = document.getElementById('fields'); return it.scrollHeight === it.clientHeight")
+
+
+def wrong_code(page, root):
+    check = "if index > state.log_start && state.term_at(index) != Some(entry.term) {"
+    with edited(root, check, f"if true {{ state.log.push(entry) }} else {check}"), serve(page, root, "raft"):
+        page.type("elect S0 by S1 S2")
+        page.choose("S0", "Start a command", "S0", "Run its clock for 100 ms", "S0", "Start a command")
+        page.click_on("button[aria-label^='Copy S0 → S1']")
+        page.wait()
+        page.choose("S0", "Run its clock for 100 ms", "Deliver all")
+        # S1 gets `a` twice, and only then `b`.
+        assert page.texts("#logs tr:nth-child(2) td") == ["1 a", "1 b"]
+        assert page.texts("#logs tr:nth-child(3) td") == ["1 a", "1 ?", "1 ?", "1 ?"]
+
+    vote = "state.voted_for.is_none_or(|id| id == args.candidate_id)"
+    with edited(root, vote, "true"), serve(page, root, "raft", "--tries", "100", "--seed", "1", verb="search"):
+        page.expect("#caption.failure", "vote")
+        page.choose("‹ Back", "Next ›")
+        assert len(page.texts(".current.failed")) == 1
 
 
 def messages(page, root):
@@ -173,8 +254,12 @@ def unfinished_code(page, root):
         page.choose("Rebuild and replay")
         page.expect(".current.failed", "start S1 a")
         page.expect(".blamed", "S1")
-        page.expect("#caption", f"raft.rs:{line}")
+        page.expect("#caption", f"raft.rs:{line} in `start`: not written yet")
         page.expect("#output", MARKUP)
+        source.write_text(code.replace(start, f'{start} println!("rebuilt");'))
+        page.choose("Rebuild and replay")
+        page.expect("#caption", "All lines pass")
+        assert page.texts("#output .print") == ["rebuilt"] and page.texts("#logs td.entry") == ["1 a"]
 
 
 def slow_service(page: Page, root: pathlib.Path) -> None:
@@ -200,6 +285,13 @@ def paxos(page, _):
         page.choose("S2", "Crash", "S2")
         assert page.texts("#menu button") == ["Cut off from the others"]
 
+        page.keys("Escape")
+        page.choose("New cluster…", "3", "S2", "Propose a value", "Deliver all", "Drop all")
+        assert "no" not in page.texts("#messages .icon")
+        page.type("start S1 b")
+        page.choose("Deliver all")
+        page.expect(".dot.reply", "no")
+
 
 def kvraft1(page, root):
     with serve(page, root, "kvraft1"):
@@ -207,9 +299,18 @@ def kvraft1(page, root):
         page.choose("C0", "Put with version 0")
         page.type("send C0 to S0")
         page.type("replicate S0 to S1 S2")
+        page.expect("#S0", "leads term 1")
+        assert page.texts("#logs td.applied") == ["1 "] * 3
+        assert page.run(COVERED_CAPTIONS) == []
         page.click_on("button[aria-label^='Drop S0 → C0']")
         page.wait()
         page.play_until("#C0", "Maybe")
+        page.choose("New cluster…", "3")
+        page.type("elect S1 by S0")
+        for client in ["C0", "C1", "C2"]:
+            page.choose(client, "Get")
+        page.type("send C2 to S2")
+        assert page.texts(".dot") and page.run(COVERED_CAPTIONS) == []
 
 
 def recording(page, root):
@@ -224,10 +325,19 @@ def recording(page, root):
     page.expect("#logs", MARKUP)
     assert not page.texts("h6, #fields td, #messages button")
 
+    # Both pages give a term the same colour.
+    colour = page.run("return getComputedStyle(document.querySelector('#logs td.entry')).backgroundColor")
+    subprocess.run([root / "scripts/lab", "play", "raft", "talk.scenario", "-o", "."], cwd=root, check=True)
+    page.open(root / "timeline.html")
+    page.click_on("#logs .entry")
+    assert page.texts("#logs .found")[0] == "#1 of T1"
+    assert page.run("return document.querySelector('#logs .found').style.backgroundColor") == colour
+
 
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
-    in_order = [lost_entry, keyboard, messages, slow_service, unfinished_code, paxos, kvraft1, recording]
+    in_order = [lost_entry, keyboard, menu_without_storage, time_and_fields, messages, slow_service]
+    in_order += [unfinished_code, wrong_code, paxos, kvraft1, recording]
     flows = {it.__name__: it for it in in_order}
     with contextlib.closing(Page()) as page:
         for name in sys.argv[2:] or flows:

@@ -151,6 +151,14 @@ fn is_time(value: &str) -> bool {
 /// assert_eq!(fields, [("config.shards".to_owned(), "[1, 2]"), ("shards".to_owned(), "{}")]);
 /// ```
 pub fn fields(description: &str) -> Vec<(String, &str)> {
+    let mut all = fields_with_times(description);
+    all.retain(|(_, value)| !is_time(value));
+    all
+}
+
+/// Like [`fields`], but keeps the times.
+#[doc(hidden)]
+pub fn fields_with_times(description: &str) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     let mut stack = vec![(String::new(), description)];
     while let Some((path, text)) = stack.pop() {
@@ -161,8 +169,7 @@ pub fn fields(description: &str) -> Vec<(String, &str)> {
             _ => Value::parse(text),
         };
         match value {
-            _ if is_time(text) => {}
-            Value::Struct(_, fields) if path.matches('.').count() < MAX_DEPTH => {
+            Value::Struct(_, fields) if !is_time(text) && path.matches('.').count() < MAX_DEPTH => {
                 let inner = fields.into_iter().rev();
                 stack.extend(inner.map(|(name, text)| (child_path(&path, name), text)));
             }

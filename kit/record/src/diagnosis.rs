@@ -21,6 +21,10 @@ pub struct Diagnosis {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub scope: Option<Scope>,
+    /// Whether `lab search` is likely to find a small run that fails too.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub suggests_search: bool,
 }
 
 /// How much of a lab a failed run involves.

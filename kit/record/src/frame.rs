@@ -18,6 +18,10 @@ pub const OMIT_PRIVATE: &str = "SCENARIO_OMIT_PRIVATE";
 /// How many milliseconds a message travels during the command `flow`.
 pub const LATENCY_MS: u64 = 20;
 
+/// In the value of a field, an `Instant` is this character and its time in milliseconds.
+#[doc(hidden)]
+pub const INSTANT_MARKER: char = '⏱';
+
 /// Marks a frame in the output. It may follow an unterminated line of the code under test.
 const MARKER: &str = "\u{1e}frame ";
 
@@ -27,6 +31,9 @@ const MARKER: &str = "\u{1e}frame ";
 pub struct Frame {
     /// How many milliseconds the clocks have run since the line began.
     pub ms: u64,
+    /// The time on the clock of each party, in milliseconds. Servers come before clients.
+    #[doc(hidden)]
+    pub clocks_ms: Vec<u64>,
     /// The parties that have changed. Servers come before clients.
     pub parties: Vec<Party>,
     /// The groups of parties that can reach each other. Empty if there is no partition.

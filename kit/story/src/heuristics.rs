@@ -144,6 +144,12 @@ pub(crate) fn is_rejection(flag: &str) -> bool {
     }
 }
 
+/// Returns whether a reply flag is a variant that says no, such as `No` or `vote="Reject"`.
+pub(crate) fn is_negative_variant(flag: &str) -> bool {
+    let variant = flag.rsplit('=').next().unwrap_or(flag);
+    matches!(variant.trim_matches('"'), "No" | "Refused" | "Reject" | "Rejected")
+}
+
 pub(crate) fn mentions_leader(flag: &str) -> bool {
     flag.to_lowercase().contains("leader")
 }

@@ -43,7 +43,9 @@ impl<'a> Rejections<'a> {
 #[doc(alias = "rejection")]
 pub fn refusal(reply: &str) -> Option<&str> {
     // A variant comes before its contents, which say more.
-    Rejections::default().flags(reply).last().copied()
+    flags(reply)
+        .into_iter()
+        .rfind(|flag| heuristics::is_rejection(flag) || heuristics::is_negative_variant(flag))
 }
 
 /// Returns whether a JSON reply looks like a rejection by a server that is not the leader.
@@ -91,6 +93,10 @@ mod tests {
             (r#"{"Err":{"WrongLeader":null}}"#, Some("WrongLeader"), true),
             (r#""LeaderChanged""#, Some(r#""LeaderChanged""#), true),
             (r#"{"Err":null}"#, Some("Err"), true),
+            (r#"{"vote":{"No":[2,1]},"needed":0}"#, Some("No"), false),
+            (r#"{"needs":0,"answer":{"Refused":{"round":2}}}"#, Some("Refused"), false),
+            (r#"{"vote":"Reject"}"#, Some(r#"vote="Reject""#), false),
+            (r#"{"vote":{"Yes":null},"needed":0}"#, None, false),
             (r#"{"Err":null,"Value":"x"}"#, None, false),
             (r#"{"Err":""}"#, None, false),
             (r#"{"err":null,"wrong_leader":false,"role":"Leader"}"#, None, false),

@@ -23,6 +23,14 @@ fn a_server_shows_its_role_and_can_send_only_to_a_running_peer() {
 }
 
 #[test]
+fn a_server_shows_the_term_and_the_log_of_its_raft() {
+    let frame = frame_after("elect S0 by S1;put C0 k a;serve C0 by S0 S1;put C0 k b;send C0 to S0");
+    let log =
+        r#"{"epoch":1,"text":"","status":"applied"},{"epoch":1,"text":"","status":"stored"}]"#;
+    assert_shows(&frame, &[r#""epoch":1,"caption":["leads term 1""#, r#"["term 0""#, log], &[]);
+}
+
+#[test]
 fn no_command_delivers_across_a_partition() {
     for (commands, refusal) in [
         ("partition C0\nsend C0 to S0", "a partition separates C0 from S0"),

@@ -12,6 +12,7 @@
 //! server.describe() -> String           optional, for failure reports
 //! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
 //!                                       optional, to compare the replicas
+//! server.shown_raft() -> &Arc<Raft>     optional, for the picture of `lab play --web`
 //! KvServer::LOG_GROWTH: usize           optional, see `until_2018`
 //!
 //! Clerk::new(ends: Vec<ClientEnd>) -> Clerk

@@ -93,6 +93,26 @@ fn a_saved_script_passes_whichever_command_cannot_be_followed() {
 }
 
 #[test]
+fn a_script_that_ends_early_counts_the_checks_that_it_skips() {
+    let start = "servers 3\nallow refusals\nexpect S0 not leader\nstart S0 a";
+    for (rest, end) in [
+        ("show", "accepts commands"),
+        ("expect S0 leader", "accepts commands; 1 `expect` line is not checked"),
+        ("expect S0 leader\nshow\nexpect progress", "; 2 `expect` lines are not checked"),
+    ] {
+        let output = player::output(&format!("{start}\n{rest}"), None);
+        assert!(output.contains(&format!("{end}\"")), "{output}");
+    }
+}
+
+#[test]
+fn a_failure_has_the_headline_of_its_report() {
+    let (frames, end) = play("servers 3\nexpect S1 leader", Some(1));
+    assert!(frames.concat().contains(r#""headline":"S1 has the wrong role""#), "{frames:?}");
+    assert!(end.contains(r#""report":"f:2: `expect S1 leader`: S1 has the wrong role\n"#), "{end}");
+}
+
+#[test]
 fn a_refusal_names_the_partition_that_has_lost_its_messages() {
     let (_, end) = play("servers 3\npartition S0\nelect S0 by S1 S2", None);
     assert!(end.contains("become the leader; a partition separates S0 from S1"), "{end}");

@@ -3,7 +3,7 @@
 //! A recording must be a single file. So the JavaScript modules are joined into one, without their
 //! `import` lines. Each import must therefore fit one line, and top-level names must be unique.
 
-use record::frame::LATENCY_MS;
+use record::frame::{INSTANT_MARKER, LATENCY_MS};
 use serde_json::json;
 
 use super::Scenario;
@@ -11,13 +11,14 @@ use super::run::Run;
 use super::search::REFUSALS_COMMENT;
 
 /// The modules of both pages. Each comes after those that it imports.
-const SHARED_MODULES: [&str; 9] = [
+const SHARED_MODULES: [&str; 10] = [
     include_str!("browser/dom.js"),
     include_str!("browser/frames.js"),
     include_str!("browser/state.js"),
     include_str!("browser/ring.js"),
     include_str!("browser/messages.js"),
-    include_str!("browser/tables.js"),
+    include_str!("browser/logs.js"),
+    include_str!("browser/fields.js"),
     include_str!("browser/view.js"),
     include_str!("browser/playback.js"),
     include_str!("browser/controls.js"),
@@ -55,16 +56,18 @@ fn is_needed(line: &str) -> bool {
 
 fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> String {
     let start = format!(
-        r#"{{"title":{},"lines":{},"latency_ms":{LATENCY_MS},"run":{run}}}"#,
+        r#"{{"title":{},"lines":{},"latency_ms":{LATENCY_MS},"instant":{},"run":{run}}}"#,
         json!(title),
-        json!(source.lines)
+        json!(source.lines),
+        json!(INSTANT_MARKER)
     );
     let modules = SHARED_MODULES.concat() + &own_modules.concat();
     let code = Vec::from_iter(modules.lines().filter(|line| is_needed(line)));
     format!(
-        "{}<style>\n{}</style>\n<script id=\"start\" type=\"application/json\">{}</script>\n\
+        "{}<style>\n{}{}</style>\n<script id=\"start\" type=\"application/json\">{}</script>\n\
          <script type=\"module\">\n{}\n</script>\n",
         include_str!("browser/page.html"),
+        timeline::TERM_COLOURS,
         include_str!("browser/page.css"),
         // Otherwise a value with `</script>` would end the element.
         start.replace('<', "\\u003c"),

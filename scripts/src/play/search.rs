@@ -24,10 +24,10 @@ use record::search::{ALLOW_REFUSALS, End, Question};
 use super::player::Player;
 use super::shrink::{Repro, shrink};
 use super::worker::{Script, Worker};
-use super::{Scenario, print};
+use super::{Scenario, print, web};
 use crate::plural::pluralize;
 use crate::runner::stop::StopFlag;
-use crate::shared_options::Search;
+use crate::shared_options::{Play, Search};
 use crate::{cargo, files, root};
 
 /// The comment after `allow refusals`. It also marks a script whose first comments quote a report.
@@ -88,6 +88,8 @@ pub(crate) fn run(options: &Search) -> Result<bool> {
     };
     let (path, note) = match destination {
         Some(destination) => destination,
+        // The page has a button for saving.
+        None if options.web => (default_save_path(player.package())?, String::new()),
         None => (default_save_path(player.package())?, SAVE_HINT.to_owned()),
     };
     let source = Scenario { name: escaped_name(&path).into_owned(), lines: scenario_lines(found) };
@@ -103,10 +105,14 @@ pub(crate) fn run(options: &Search) -> Result<bool> {
             "warning: it has passed in a new process; does a `static` keep state between runs?\n",
         )?;
     }
+    print(&format!("saved {}\n{note}", source.name))?;
+    if options.web {
+        let play = Play { lab: options.lab.clone(), file: Some(path), ..Play::default() };
+        return web::serve(&play, &source).map(|()| true);
+    }
     let mut replay = Replay::default();
     replay.package = player.package().to_owned();
     replay.seed = found.seeds[0];
-    print(&format!("saved {}\n{note}", source.name))?;
     print("to see its failure in the browser (with -i in place of --web, at the prompt):\n")?;
     print(&format!("    {}\n", replay.web_line(path.as_os_str().as_encoded_bytes())))?;
     Ok(true)

@@ -4,22 +4,22 @@
 //! history, and going back needs no request.
 
 use std::io::IsTerminal;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use printing::escaped_name;
 use record::scenario;
 use record::search::ALLOW_REFUSALS;
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::child::POLL_INTERVAL;
 use super::http::Server;
 use super::player::{self, Player};
-use super::{MAX_FILE_BYTES, Scenario, begins_with, page, print};
+use super::{MAX_FILE_BYTES, Scenario, begins_with, library, page, print};
 use crate::runner::stop::StopFlag;
 use crate::shared_options::Play;
-use crate::{files, platform, root};
+use crate::{files, platform};
 
 const MAX_NAME_BYTES: usize = 100;
 
@@ -27,13 +27,44 @@ const MAX_NAME_BYTES: usize = 100;
 #[serde(rename_all = "snake_case")]
 enum Request {
     /// Plays all lines, and returns the frames from the line with the number `from` on.
-    Play { lines: Vec<String>, from: usize },
+    Play {
+        #[serde(flatten)]
+        script: Script,
+        from: usize,
+    },
     /// Saves the lines as a test. The seed is a string, because JavaScript would round a number.
-    Save { lines: Vec<String>, seed: String, name: String, replace: bool },
+    Save {
+        #[serde(flatten)]
+        script: Script,
+        seed: String,
+        name: String,
+        replace: bool,
+    },
     /// Compiles the lab again.
     Rebuild,
     /// Returns the present lines of the file on the command line.
     ReadFile,
+    /// Returns the names and the present lines of the lab's scenarios.
+    ReadScenarios,
+}
+
+#[derive(Deserialize)]
+struct Script {
+    lines: Vec<String>,
+    /// Whether the page has opened a file, which [may be old](scenario::may_be_old).
+    #[serde(default)]
+    has_file: bool,
+}
+
+impl Script {
+    /// Returns the scenario, and whether it may have the old format.
+    fn into_scenario(self) -> Result<(Scenario, bool)> {
+        let source = Scenario { name: "script".to_owned(), lines: self.lines };
+        let bytes = source.text().len() as u64;
+        ensure!(bytes <= MAX_FILE_BYTES, "a scenario has at most {MAX_FILE_BYTES} bytes");
+        let may_be_old = self.has_file && source.may_be_old_format();
+        Ok((source, may_be_old))
+    }
 }
 
 struct Session<'a> {
@@ -43,8 +74,6 @@ struct Session<'a> {
     /// Why the latest build has failed, if it has. Nothing is played then, because the picture
     /// would show old code.
     compile_errors: String,
-    /// Whether the script continues a file that [may be old](scenario::may_be_old).
-    may_be_old_format: bool,
     stop: StopFlag,
 }
 
@@ -57,7 +86,6 @@ pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
         options,
         player: None,
         compile_errors: String::new(),
-        may_be_old_format: source.may_be_old_format(),
         stop: StopFlag::on_signals()?,
     };
     session.build()?;
@@ -81,30 +109,23 @@ pub(super) fn serve(options: &Play, source: &Scenario) -> Result<()> {
     Ok(())
 }
 
-/// Finds a file in the current folder, or else from the top of the workspace, as reports name it.
-pub(super) fn locate(file: &Path) -> PathBuf {
-    if !file.exists()
-        && let Ok(root) = root::find()
-        && root.folder.join(file).exists()
-    {
-        return root.folder.join(file);
-    }
-    file.to_owned()
-}
-
 impl Session<'_> {
     fn answer(&mut self, body: &[u8]) -> Result<String> {
         let request = serde_json::from_slice(body).context("the request is invalid")?;
         match (request, &self.player) {
-            (Request::Play { lines, from }, Some(player)) if self.compile_errors.is_empty() => {
-                self.play(player, script(lines)?, from)
+            (Request::Play { script, from }, Some(player)) if self.compile_errors.is_empty() => {
+                self.play(player, script, from)
             }
-            (Request::Save { lines, seed, name, replace }, Some(player)) => {
+            (Request::Save { script, seed, name, replace }, Some(player)) => {
                 let seed = seed.parse().context("the seed is invalid")?;
-                let source = script(lines)?.with_seed(seed, self.may_be_old_format);
+                let (source, may_be_old) = script.into_scenario()?;
+                let source = source.with_seed(seed, may_be_old);
                 save(player, &with_refusals_allowed(source)?, &name, replace)
             }
-            (Request::Play { .. } | Request::Save { .. }, _) => Ok(self.build_result()),
+            (Request::ReadScenarios, Some(player)) => Ok(read_scenarios(player).to_string()),
+            (Request::Play { .. } | Request::Save { .. } | Request::ReadScenarios, _) => {
+                Ok(self.build_result())
+            }
             (Request::Rebuild, _) => {
                 // After an error in Cargo.toml too, no click may run the old code.
                 if let Err(error) = self.build() {
@@ -114,13 +135,8 @@ impl Session<'_> {
             }
             (Request::ReadFile, _) => {
                 // If the file is gone or was a pipe, the page keeps the lines that it has.
-                let file = self
-                    .options
-                    .file
-                    .as_deref()
-                    .map(locate)
-                    .filter(|it| files::is_regular_file(it));
-                let source = file.and_then(|it| Scenario::read(&it).ok());
+                let file = self.options.file.as_deref().filter(|it| files::is_regular_file(it));
+                let source = file.and_then(|it| Scenario::read(it).ok());
                 Ok(json!({ "lines": source.map(|it| it.lines) }).to_string())
             }
         }
@@ -141,8 +157,9 @@ impl Session<'_> {
         json!({ "compile_errors": self.compile_errors }).to_string()
     }
 
-    fn play(&self, player: &Player, mut source: Scenario, from: usize) -> Result<String> {
-        if !self.may_be_old_format {
+    fn play(&self, player: &Player, script: Script, from: usize) -> Result<String> {
+        let (mut source, may_be_old) = script.into_scenario()?;
+        if !may_be_old {
             source.lines.push(scenario::NEW_SAVE.to_owned());
         }
         let run = player.play_live(&source, from, &self.stop)?;
@@ -159,11 +176,15 @@ impl Session<'_> {
     }
 }
 
-fn script(lines: Vec<String>) -> Result<Scenario> {
-    let source = Scenario { name: "script".to_owned(), lines };
-    let bytes = source.text().len() as u64;
-    ensure!(bytes <= MAX_FILE_BYTES, "a scenario has at most {MAX_FILE_BYTES} bytes");
-    Ok(source)
+fn read_scenarios(player: &Player) -> Value {
+    let mut all = Vec::new();
+    for (name, path) in library::scenarios(player.lab_folder()) {
+        all.push(match Scenario::read(&path) {
+            Ok(source) => json!({ "name": name, "lines": source.lines }),
+            Err(error) => json!({ "name": name, "error": format!("{error:#}") }),
+        });
+    }
+    json!({ "scenarios": all })
 }
 
 /// Adds `allow refusals`. Clicks depend on timing, so correct code may be unable to follow them

@@ -211,3 +211,20 @@ fn a_recording_has_nothing_private_and_replaces_no_scenario() {
         assert!(!page.contains(absent), "{absent}");
     }
 }
+
+#[test]
+fn a_scenario_of_the_lab_is_found_by_its_name() {
+    let lab = fake_lab();
+    fs::create_dir_all(lab.path().join("scenarios/mine")).unwrap();
+    fs::write(lab.path().join("scenarios/figure-8.scenario"), "servers 5").unwrap();
+    fs::write(lab.path().join("scenarios/mine/late.scenario"), "servers 3").unwrap();
+    for (name, page) in [("figure-8", "figure-8.html"), ("late.scenario", "late.html")] {
+        let output = play(lab.path(), &[name, "--record", "."]).output().unwrap();
+        assert!(lab.path().join(page).exists(), "{output:?}");
+    }
+    let error = play(lab.path(), &["figure-9"]).output().unwrap().stderr;
+    assert!(String::from_utf8(error).unwrap().ends_with("raft has figure-8, mine/late\n"));
+
+    let menu = Server::start(lab.path()).ask(json!("read_scenarios"));
+    assert_eq!(menu["scenarios"][1], json!({ "name": "mine/late", "lines": ["servers 3"] }));
+}

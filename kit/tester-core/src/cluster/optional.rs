@@ -4,6 +4,7 @@
 //! This relies on two rules of method resolution: inherent methods take precedence over trait
 //! methods, and a `self` method whose bounds hold wins over a `&self` one (autoref specialization).
 
+use std::any::Any;
 use std::borrow::Borrow;
 use std::sync::Arc;
 
@@ -54,7 +55,7 @@ macro_rules! optional {
         impl Missing for $type {}
 
         #[allow(unused_imports, reason = "only one of them applies")]
-        use $crate::optional::{Describes as _, Ignored as _, ShowsReplica as _};
+        use $crate::optional::{Describes as _, HasPeer as _, Ignored as _, ShowsReplica as _};
         $crate::optional::Method(<$type>::$method, $server).$like($($argument)?)
     }};
 }
@@ -95,6 +96,23 @@ where
     }
 }
 
+/// A method that returns a server's consensus peer, such as `shown_raft`.
+#[doc(hidden)]
+pub trait HasPeer<Receiver> {
+    fn peer(self) -> Option<Arc<dyn Any + Send + Sync>>;
+}
+
+impl<'a, F, S, Receiver: 'a, Peer: Any + Send + Sync> HasPeer<Receiver> for Method<'a, F, S>
+where
+    F: FnOnce(&'a Receiver) -> &'a Arc<Peer>,
+    Arc<S>: Borrow<Receiver>,
+{
+    fn peer(self) -> Option<Arc<dyn Any + Send + Sync>> {
+        let Method(peer, server) = self;
+        Some(Arc::<Peer>::clone(peer(server.borrow())))
+    }
+}
+
 /// A method with any other signature.
 pub trait Ignored {
     fn describe(&self) -> Option<String> {
@@ -102,6 +120,11 @@ pub trait Ignored {
     }
 
     fn show_replica(&self, _: Show<'_>) {}
+
+    #[doc(hidden)]
+    fn peer(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        None
+    }
 }
 
 impl<F, S> Ignored for Method<'_, F, S> {}

@@ -19,7 +19,7 @@ pub(super) const HEAD_TAIL_CHARS: usize = 200;
 const MAX_SHORT_RUN_RPCS: u64 = 20;
 
 /// Returns the diagnosis. A replay can improve it, for example by naming a request's sender.
-pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
+pub(crate) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
     let finding = &outcome.finding;
     let sentence = match finding.kind {
         FailureKind::Todo => finding.waiting.first(),
@@ -42,8 +42,15 @@ pub(super) fn diagnose(outcome: &Outcome, failure: &Failure) -> Diagnosis {
     }
     diagnosis.sort_key = sort_key(outcome);
     diagnosis.scope = scope(outcome);
+    diagnosis.suggests_search = suggests_search(outcome);
     diagnosis.is_duplicate = outcome.duplicate_note.is_some();
     diagnosis
+}
+
+/// Returns whether a test of a lab that has a search has found a violation of safety.
+pub(super) fn suggests_search(outcome: &Outcome) -> bool {
+    let is_safety = rank_and_label(outcome.finding.kind).0 == 0;
+    is_safety && outcome.supports_lab_search && outcome.test.is_lab_test()
 }
 
 /// Returns the headline, and a warning if a wrong state view could also cause the failure.

@@ -179,8 +179,6 @@ impl Cause {
 
 impl Group {
     fn new(outcome: &Outcome, failure: &Failure) -> Self {
-        let is_safety = rank_and_label(outcome.finding.kind).0 == 0;
-        let is_searchable = is_safety && outcome.supports_lab_search && outcome.test.is_lab_test();
         Group {
             cause: Cause::new(outcome, failure),
             kind: outcome.finding.kind,
@@ -189,7 +187,7 @@ impl Group {
             scope: diagnosis::scope(outcome),
             twin: outcome.twin.clone(),
             sort_key: (diagnosis::sort_key(outcome), outcome.test.short_name().to_owned()),
-            search_command: is_searchable
+            search_command: diagnosis::suggests_search(outcome)
                 .then(|| format!("cargo lab search {}", outcome.test.package)),
             tests: vec![outcome.test.clone()],
             is_in_extra_lab: outcome.is_in_extra_lab,

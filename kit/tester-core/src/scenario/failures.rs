@@ -26,10 +26,19 @@ impl Stage {
             None => why,
         };
         if self.may_stop_early.get() {
-            let note = format!("note: the scenario ends at this line, and passes: {why}");
+            let mut note = format!("note: the scenario ends at this line, and passes: {why}");
+            match self.unchecked_expects.get() {
+                0 => {}
+                1 => note += "; 1 `expect` line is not checked",
+                count => note += &format!("; {count} `expect` lines are not checked"),
+            }
             self.print(&note);
-            self.transcript.with(|it| it.abort_reason = Some(AbortReason::GoalUnreachable));
-            self.prepare_last_frame(why);
+            self.transcript.with(|transcript| {
+                transcript.abort_reason = Some(AbortReason::GoalUnreachable);
+                transcript.allowed_refusal = Some(why.to_owned());
+            });
+            // The end of the run drops the stage, which the last frame needs.
+            self.frames.read_stage(self);
             let location = self.transcript.with(|transcript| transcript.location.clone());
             self.context.print(&format!("{}\n    {note}", location.unwrap_or_default()));
             EarlyEnd.raise();
@@ -71,7 +80,7 @@ impl Stage {
 
     #[track_caller]
     fn fail(&self, finding: Finding, message: &str) -> ! {
-        self.prepare_last_frame(message);
+        self.frames.read_stage(self);
         if let Some(line) = self.describe_partition() {
             self.context.explain(line);
         }
@@ -88,10 +97,13 @@ impl Stage {
                 handbook::chapter_path(&rule)
             ));
         }
-        match self.transcript.with(|transcript| transcript.location.take()) {
-            Some(location) => crate::raise(finding, format!("{location}: {message}")),
-            None => crate::raise(finding, message.to_owned()),
-        }
+        let message = self.transcript.with(|transcript| {
+            if let Some(location) = transcript.location.take() {
+                transcript.failure_prefix = format!("{location}: ");
+            }
+            format!("{}{message}", transcript.failure_prefix)
+        });
+        crate::raise(finding, message)
     }
 
     /// Fails the test if this party is a server that is down.
@@ -158,11 +170,5 @@ impl Stage {
     fn suspect(&self, party: usize, thread: Option<&Waiter>) {
         let location = thread.map(|thread| thread.place.clone());
         self.transcript.with(|transcript| transcript.suspect = Some((party, location)));
-    }
-
-    /// Saves what the last frame needs, because the end of the run drops the stage.
-    fn prepare_last_frame(&self, message: &str) {
-        self.transcript.with(|transcript| transcript.stop_message = Some(message.to_owned()));
-        self.frames.read_stage(self);
     }
 }

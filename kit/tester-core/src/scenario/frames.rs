@@ -1,5 +1,6 @@
 //! Records a scenario as [frames](record::frame), without any effect on the run.
 
+use labrt::clocks;
 use labrt::time::Duration;
 use record::frame::{FIRST_LINE, Frame, Message, OMIT_PRIVATE, Party, Stop, Waiting};
 
@@ -32,6 +33,8 @@ struct State {
     reader: Option<PartyReader>,
     ids: Vec<usize>,
     is_down: Vec<bool>,
+    /// The time of each party. After a failure, the simulator can no longer be asked.
+    clocks: Vec<Duration>,
     /// The parties as the earlier frames show them.
     shown: Vec<Party>,
     /// The next frame. Its `waiting` is sorted by id, and outlasts the queue if the test panics.
@@ -60,6 +63,7 @@ impl FrameRecorder {
         let reader = self.first_line.map(|_| reader());
         self.state.with(|state| {
             state.shown.resize(ids.len(), Party::default());
+            state.clocks.resize(ids.len(), Duration::ZERO);
             state.ids = ids;
             state.reader = reader;
         });
@@ -132,7 +136,7 @@ impl FrameRecorder {
         }
         self.read_stage(stage);
         if self.state.with(|it| it.has_traffic() || it.time_since_read >= IDLE_READ_INTERVAL) {
-            self.read_parties(labrt::time::peek());
+            self.read_parties();
         }
         if self.state.with(|it| it.has_traffic() || it.has_moved || !it.next.parties.is_empty()) {
             self.print(None);
@@ -142,14 +146,15 @@ impl FrameRecorder {
     /// Prints the last frame of a line.
     pub(super) fn end_line(&self, stage: &Stage) {
         self.read_stage(stage);
-        self.read_parties(labrt::time::peek());
+        self.read_parties();
         self.print(None);
     }
 
-    /// Adds the messages and the partition to the next frame.
+    /// Adds the clocks, the messages and the partition to the next frame.
     pub(super) fn read_stage(&self, stage: &Stage) {
         self.if_active(|state| {
             state.is_down = stage.is_down.get();
+            state.clocks = state.ids.iter().map(|&id| clocks::peek_of(id)).collect();
             state.next.partition = stage.groups();
             stage.queue.with(|queue| {
                 for envelope in &queue.envelopes {
@@ -161,11 +166,12 @@ impl FrameRecorder {
     }
 
     /// Adds the changed parties to the next frame.
-    pub(super) fn read_parties(&self, now: Duration) {
+    pub(super) fn read_parties(&self) {
         // The lab's code runs without the lock. If it loops forever, the watchdog prints a frame.
         let inputs = self.if_active(|it| (it.reader.clone(), it.ids.clone(), it.is_down.clone()));
         let Some((Some(reader), ids, is_down)) = inputs else { return };
         for (index, &id) in ids.iter().enumerate() {
+            let now = self.state.with(|state| state.clocks[index]);
             if let Some(mut party) = reader.read(id, is_down.get(id) == Some(&true), now) {
                 if !self.omits_private {
                     reader.add_fields(id, &mut party, now);
@@ -249,6 +255,7 @@ impl State {
         self.next.partition = frame.partition.clone();
         self.has_moved = false;
         frame.ms = self.line_time.as_millis() as u64;
+        frame.clocks_ms = self.clocks.iter().map(|time| time.as_millis() as u64).collect();
         frame.warnings.append(&mut self.take_warnings());
         if self.line_bytes > MAX_BYTES_PER_LINE {
             frame.remarks.push("this line has too many steps, so the picture skips some".into());

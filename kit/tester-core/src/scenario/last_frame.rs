@@ -1,19 +1,14 @@
 //! Prints the frame that says why a scenario has stopped, at which party, and in which source line.
 
-use std::path::Path;
-
-use labrt::Failure;
-use record::FailureKind;
 use record::frame::Stop;
+use record::{Diagnosis, FailureKind};
 
 use super::frames::FrameRecorder;
 use super::participants::name;
 use super::player::Observer;
 use super::transcript::{AbortReason, Transcript};
+use crate::report::diagnosis::diagnose;
 use crate::report::outcome::Outcome;
-
-/// The number of characters that a headline keeps at each end.
-const HEAD_TAIL_CHARS: usize = 150;
 
 /// Does nothing if the scenario has reached its end without a warning.
 pub(super) fn print(observer: &Observer, outcome: &Outcome) {
@@ -23,7 +18,7 @@ pub(super) fn print(observer: &Observer, outcome: &Outcome) {
     {
         // A stuck thread still runs, so nobody may read its server.
         if outcome.finding.kind != FailureKind::Stuck {
-            frames.read_parties(outcome.run.stats.lab_time);
+            frames.read_parties();
         }
         if frames.omits_private {
             omit_private(&mut stop, outcome);
@@ -38,54 +33,41 @@ pub(super) fn print(observer: &Observer, outcome: &Outcome) {
 fn omit_private(stop: &mut Stop, outcome: &Outcome) {
     stop.location = None;
     // The message of an `assert!` quotes its code, and that of a `panic!` may quote the state.
-    if outcome.failure().is_some() && outcome.finding.kind == FailureKind::Panic {
-        stop.headline = "the code panics".to_owned();
-    } else if outcome.finding.kind == FailureKind::Todo {
-        stop.headline = "the code reaches a `todo!`".to_owned();
-    }
+    let headline = match outcome.finding.kind {
+        FailureKind::Panic if outcome.failure().is_some() => "the code panics",
+        FailureKind::Todo => "the code reaches a `todo!`",
+        _ if stop.headline.contains(".rs:") => "the code fails",
+        _ => return,
+    };
+    headline.clone_into(&mut stop.headline);
 }
 
 fn find_stop(transcript: &Transcript, frames: &FrameRecorder, outcome: &Outcome) -> Option<Stop> {
-    let message = match outcome.finding.kind {
-        FailureKind::BrokenRule => outcome.violation_lines.first(),
-        _ => transcript.stop_message.as_ref(),
-    };
-    let message = message.or(outcome.failure().map(|failure| &failure.message))?;
     let mut stop = Stop {
         is_refusal: transcript.abort_reason == Some(AbortReason::GoalUnreachable),
-        headline: printing::without_middle(message.lines().next().unwrap_or(""), HEAD_TAIL_CHARS),
+        headline: String::new(),
         parties: outcome.finding.servers.iter().map(|&server| name(server as usize)).collect(),
         location: None,
     };
+    let Some(failure) = outcome.failure() else {
+        stop.headline = transcript.allowed_refusal.clone()?;
+        return Some(stop);
+    };
+    let Diagnosis { sentence, places, .. } = diagnose(outcome, failure);
+    // The page marks the line of the script, so the headline need not quote it.
+    stop.headline = sentence.strip_prefix(&transcript.failure_prefix).unwrap_or(&sentence).into();
+    if outcome.finding.kind == FailureKind::Todo {
+        stop.headline.insert_str(0, "not written yet: ");
+    }
+    stop.location = places.into_iter().next();
     if let Some((party, location)) = &transcript.suspect {
         stop.parties = vec![name(*party)];
         stop.location.clone_from(location);
     } else if let Some(breach) = &outcome.finding.breach {
         stop.parties = Vec::from_iter((!breach.is_symptom).then(|| name(breach.server as usize)));
-        stop.location.clone_from(&breach.place);
-    } else if let Some(failure) = outcome.failure() {
-        if stop.parties.is_empty() {
-            let party = failure.server().or(frames.client_of(&failure.thread));
-            stop.parties.extend(party.or(transcript.checked_party).map(name));
-        }
-        stop.location = source_line(outcome, failure);
+    } else if stop.parties.is_empty() {
+        let party = failure.server().or(frames.client_of(&failure.thread));
+        stop.parties.extend(party.or(transcript.checked_party).map(name));
     }
     Some(stop)
-}
-
-fn source_line(outcome: &Outcome, failure: &Failure) -> Option<String> {
-    match outcome.finding.kind {
-        FailureKind::Stuck => outcome.run.backtraces.first()?.line_under_test(),
-        FailureKind::Panic
-        | FailureKind::Todo
-        | FailureKind::Assertion
-        | FailureKind::TooManyThreads => {
-            let (line, _column) = failure.location.as_ref()?.rsplit_once(':')?;
-            // If a library has panicked, as `VecDeque` does for a wrong index, its caller is at fault.
-            let is_library = labrt::is_framework(line) || Path::new(line).has_root();
-            let caller = outcome.run.callers.first().filter(|_| is_library);
-            Some(caller.map_or(line, String::as_str).to_owned())
-        }
-        _ => outcome.finding.places.first().cloned(),
-    }
 }

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use labrt::sync::{if_unlocked, peek_at};
 use labrt::time::Duration;
-use record::frame::Party;
+use record::description::fields_with_times;
+use record::frame::{INSTANT_MARKER, Party};
 
 use super::lab::Lab;
 use super::participants::{MAX_SERVERS, name};
@@ -91,7 +92,8 @@ impl PartyReader {
         match if_unlocked(|| peek_at(now, || self.context.state_of(server))) {
             Some(Ok(Some(text))) => self.descriptions.with(|latest| {
                 if latest[server].text != text {
-                    let fields = shorten(story::fields(&self.context.with_values(&text)));
+                    let marked = mark_instants(&self.context.with_values(&text));
+                    let fields = shorten(fields_with_times(&marked));
                     latest[server] = Description { fields, text };
                 }
                 party.fields = latest[server].fields.clone();
@@ -101,6 +103,23 @@ impl PartyReader {
             None => party.notice = Some("state is locked"),
         }
     }
+}
+
+/// Rewrites each `Instant` of a description, so that the page can relate it to the server's clock.
+fn mark_instants(description: &str) -> String {
+    const START: &str = "Instant { nanos: ";
+    let mut parts = description.split(START);
+    let mut marked = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        if let Some((nanos, rest)) = part.split_once(" }")
+            && let Ok(nanos) = nanos.parse::<i64>()
+        {
+            marked += &format!("{INSTANT_MARKER}{}{rest}", nanos.div_euclid(1_000_000));
+        } else {
+            marked += &format!("{START}{part}");
+        }
+    }
+    marked
 }
 
 /// Returns a party of which only the name is known.

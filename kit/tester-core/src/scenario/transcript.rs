@@ -16,8 +16,10 @@ pub(super) enum AbortReason {
 pub(super) struct Transcript {
     /// Why the run has failed, unless a check has.
     pub(super) abort_reason: Option<AbortReason>,
-    /// The message with which the stage has ended the run, without the location.
-    pub(super) stop_message: Option<String>,
+    /// Why a command has missed its goal after `allow refusals`.
+    pub(super) allowed_refusal: Option<String>,
+    /// The location that the stage has put before the message of its failure.
+    pub(super) failure_prefix: String,
     /// The party that blocks, spins or floods the network, with the source line if it is known.
     pub(super) suspect: Option<(usize, Option<String>)>,
     /// The party that this line checks, if it is an `expect`.

@@ -106,3 +106,31 @@ fn view_is_read_only_if_it_has_the_expected_type() {
         assert_eq!(other, None);
     }
 }
+
+/// Returns the peer that the tester gets from a server with this method, if it is a number.
+macro_rules! peer_of_server {
+    ($($method:item)?) => {{
+        mod lab {
+            use super::Arc;
+            pub(super) struct Server(pub(super) Arc<u64>);
+            impl Server { $($method)? }
+        }
+        let server = Arc::new(lab::Server(Arc::new(7)));
+        tester::optional!(shown_raft as peer, lab::Server, &server).and_then(|it| it.downcast::<u64>().ok())
+    }};
+}
+
+#[test]
+fn a_peer_is_read_only_if_it_has_the_expected_type() {
+    let of_skeleton = peer_of_server! { pub(super) fn shown_raft(&self) -> &Arc<u64> { &self.0 } };
+    assert_eq!(of_skeleton, Some(Arc::new(7)));
+    for other in [
+        peer_of_server! {},
+        peer_of_server! { fn shown_raft(&self) -> &Arc<u64> { panic!() } },
+        peer_of_server! { pub(super) fn shown_raft(&self) -> &u64 { panic!() } },
+        peer_of_server! { pub(super) fn shown_raft(&self) -> Arc<u64> { panic!() } },
+        peer_of_server! { pub(super) fn shown_raft(&mut self, _: usize) -> &Arc<u64> { panic!() } },
+    ] {
+        assert_eq!(other, None);
+    }
+}

@@ -4,8 +4,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-/// Returns the JSON of each frame from `first_line` on, and the event that ends the run.
-pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, String) {
+/// Returns all that the player prints, with frames from `first_line` on.
+pub(super) fn output(text: &str, first_line: Option<usize>) -> String {
     let name = format!("request-{}-{:?}", std::process::id(), labstd::thread::current().id());
     let request = Path::new(env!("CARGO_TARGET_TMPDIR")).join(name);
     fs::write(&request, format!(r#"{{"name": "f", "text": {text:?}, "seed": 1}}"#)).unwrap();
@@ -14,6 +14,12 @@ pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, Strin
     command.envs(first_line.map(|line| ("SCENARIO_FRAMES", line.to_string())));
     let output = String::from_utf8(command.output().unwrap().stderr).unwrap();
     fs::remove_file(request).unwrap();
+    output
+}
+
+/// Returns the JSON of each frame from `first_line` on, and the event that ends the run.
+pub(super) fn play(text: &str, first_line: Option<usize>) -> (Vec<String>, String) {
+    let output = output(text, first_line);
     let frames = output.lines().filter_map(|line| line.strip_prefix("\u{1e}frame "));
     let end = output.lines().find(|line| line.contains(r#""hash":"#)).expect(&output);
     (frames.map(str::to_owned).collect(), end.to_owned())

@@ -117,6 +117,18 @@ fn shared_static_note(failure: &Failure, alternative: &str) -> String {
     )
 }
 
+/// Returns the lines that say how to repeat and debug a failure.
+fn debugging_advice(package: &str, failure: &Failure) -> String {
+    let mut text =
+        format!("  repeat it:  {}\n  debug it:   book/src/debugging.md\n", failure.replay);
+    if failure.finding().diagnosis.as_ref().is_some_and(|it| it.suggests_search) {
+        let _ = writeln!(text, "  see it:     {LAB_CMD} search {package} --web");
+        let _ =
+            writeln!(text, "{:14}looks for a small failing run, which may show another bug", "");
+    }
+    text
+}
+
 /// Returns the step for the tests of a suite that have failed, or have not run yet.
 fn suite_advice(suite: &Suite, failed: &[(&TestHistory, &Failure)]) -> String {
     let tests = match suite.kind {
@@ -135,8 +147,7 @@ fn suite_advice(suite: &Suite, failed: &[(&TestHistory, &Failure)]) -> String {
     }
     if let Some((_, failure)) = failed.first() {
         text += &shared_static_note(failure, "leave out these tests with --skip");
-        let _ = writeln!(text, "  repeat it:  {}", failure.replay);
-        text.push_str("  debug it:   book/src/debugging.md\n");
+        text += &debugging_advice(&suite.package, failure);
     }
     let label = if suite.pending().any(TestHistory::needs_rerun) { "test:" } else { "test a fix:" };
     let _ = writeln!(text, "  {label:<11} {LAB_CMD} next");
@@ -167,8 +178,7 @@ fn part_advice(part: &Part, failed: &[(&TestHistory, &Failure)]) -> String {
                 first,
                 &format!("pass the tests {tag}, and then use `lab next --skip`"),
             );
-            let _ = writeln!(text, "  repeat it:  {}", first.replay);
-            text.push_str("  debug it:   book/src/debugging.md\n");
+            text += &debugging_advice(package, first);
         }
         if test.is_outdated {
             text.push_str("  this was before your last change; run the tests again\n");

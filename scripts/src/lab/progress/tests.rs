@@ -190,7 +190,7 @@ fn the_next_step_follows_the_student() {
     let text = after("no leader");
     assert!(text.contains("  backup_3B fails in 1 of 1 runs: no leader\n  repeat it:"));
 
-    assert!(!text.contains("view:"), "{text}");
+    assert!(!text.contains("view:") && !text.contains("search"), "{text}");
     let mut finding = record::Finding::default();
     finding.lacks_view = true;
     finding.shared_static = Some("IDS (a.rs:1)".to_owned());

@@ -18,9 +18,11 @@ const KEYS = {
   End: () => enqueue(() => showStep(Infinity)),
   p: togglePlay,
   " ": togglePlay,
+  "?": () => helpDialog.showModal(),
 };
 
 const menu = byId("menu");
+const helpDialog = /** @type {HTMLDialogElement} */ (byId("help-dialog"));
 
 function goBack() {
   enqueue(() => showStep(state.stepIndex - 1));
@@ -130,6 +132,8 @@ menu.onclick = closeMenu;
 byId("back").onclick = goBack;
 byId("next").onclick = goForward;
 byId("play").onclick = togglePlay;
+byId("help").onclick = () => helpDialog.showModal();
+byId("close-help").onclick = () => helpDialog.close();
 byId("all-fields").onclick = deselect;
 byId("script").onclick = (event) => {
   const stepIndex = Number(/** @type {HTMLElement} */ (event.target).dataset.step);

@@ -14,8 +14,8 @@
  * @typedef {Sent & Partial<Waiting>} Message
  * @typedef {{is_refusal: boolean, headline: string, parties: string[],
  *   location: string | null}} Stop
- * @typedef {{ms: number, parties: Party[], partition: string[][], sent: Sent[], arrived: number[],
- *   lost: number[], waiting: Waiting[], remarks: string[], warnings: string[],
+ * @typedef {{ms: number, clocks_ms: number[], parties: Party[], partition: string[][], sent: Sent[],
+ *   arrived: number[], lost: number[], waiting: Waiting[], remarks: string[], warnings: string[],
  *   stop: Stop | null}} Frame
  */
 
@@ -27,14 +27,15 @@
 /**
  * A picture is the whole state at one moment. A step is a command with its pictures.
  * @typedef {{kind: string, text: string}} Output
- * @typedef {{ms: number, parties: Party[], partition: string[][], waiting: Message[],
- *   arrived: Message[], lost: Message[], output: Output[], stop: Stop | null}} Picture
+ * @typedef {{ms: number, clocks: number[], parties: Party[], partition: string[][],
+ *   waiting: Message[], arrived: Message[], lost: Message[], output: Output[],
+ *   stop: Stop | null}} Picture
  * @typedef {{line: number, pictures: Picture[]}} Step
  */
 
 /** @type {Picture} */
 export const BLANK = {
-  ms: 0, parties: [], partition: [], waiting: [], arrived: [], lost: [], output: [], stop: null,
+  ms: 0, clocks: [], parties: [], partition: [], waiting: [], arrived: [], lost: [], output: [], stop: null,
 };
 
 /** An aborted process, as after a stack overflow, sends no last frame. @type {Stop} */
@@ -75,13 +76,15 @@ function applyFrame(before, frame, printed) {
   for (const party of frame.parties) {
     const oldLog = parties.get(party.name)?.log ?? [];
     const log = oldLog.slice(0, party.log_offset).concat(party.log);
-    // A server that is down keeps its log, as in the Raft paper's figures.
-    parties.set(party.name, { ...party, log: party.is_down ? oldLog : log });
+    // A server that is down keeps its log, as in the Raft paper's figures. So does a locked one.
+    const isUnknown = party.is_down || (party.notice && party.epoch === null);
+    parties.set(party.name, { ...party, log: isUnknown ? oldLog : log });
   }
   for (const message of frame.sent) methods.add(message.method);
   const messages = Object.fromEntries([...before.waiting, ...frame.sent].map((it) => [it.id, it]));
   return {
     ms: frame.ms,
+    clocks: frame.clocks_ms,
     parties: [...parties.values()],
     partition: frame.partition,
     waiting: frame.waiting.map((waiting) => ({ ...messages[waiting.id], ...waiting })),

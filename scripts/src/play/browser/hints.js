@@ -2,14 +2,14 @@
 // Writes the caption of a step without a comment: what has happened, and what the user can do next.
 
 /** @import { Party } from "./frames.js" */
-import { actionPicture, currentPicture, endOf, hasNextStep, isFlow, state } from "./state.js";
+import { actionPicture, commandOf, currentPicture, endOf, hasNextStep, isFlow, state } from "./state.js";
 
 export function hint() {
   const sentences = [];
   for (const [i, before] of endOf(state.stepIndex - 1).parties.entries()) {
     sentences.push(...changesOf(before, currentPicture().parties[i]));
   }
-  return [...sentences, advice()].join(" ");
+  return [...sentences, (!hasNextStep() && firstCommandAdvice()) || advice()].join(" ");
 }
 
 /** @param {Party} before @param {Party} after */
@@ -22,8 +22,25 @@ function changesOf(before, after) {
   }
   const lost = before.log.findIndex(({ epoch }, i) =>
     epoch !== null && after.log[i]?.epoch !== epoch && after.log[i]?.status !== "snapshot");
-  if (lost >= 0) changes.push(`${after.name} has lost “${before.log[lost].text}” at index ${lost + 1}.`);
+  if (lost >= 0) {
+    const { text } = before.log[lost];
+    changes.push(`${after.name} has lost ${text.length > 0 && text !== "?" ? `“${text}”` : "its entry"} at index ${lost + 1}.`);
+  }
   return changes;
+}
+
+/** Says how to give a leader its first command. Such an action has a `$` for a new word. */
+function firstCommandAdvice() {
+  const { parties } = currentPicture();
+  if (!parties.some((party) => party.leads)) return "";
+  for (const party of parties) {
+    const [label, command] = party.actions.find(([, command]) => command.includes("$")) ?? [];
+    if (!command) continue;
+    const hasOperated = parties.some((it) => it.is_client && it.caption.length > 0);
+    const isKnown = hasOperated || state.lines.some((line) => commandOf(line).startsWith(command.split(" ")[0]));
+    return isKnown ? "" : `To give the cluster work, click ${party.name} and choose “${label}”.`;
+  }
+  return "";
 }
 
 function advice() {

@@ -5,13 +5,14 @@ import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
 import { button, byId, control, html } from "./dom.js";
 import { hint } from "./hints.js";
 import { animateNextStep, enqueue } from "./playback.js";
-import { append, ask, load, playSlowMotion, readFile, rebuild, resume, session, store } from "./session.js";
+import { append, ask, load, openScenario, playSlowMotion, readFile, readScenarios, rebuild, resume, script, session, store } from "./session.js";
 import { START, actionPicture, commandOf, currentPicture, endOf, hooks, isFile, linesFromFile, state } from "./state.js";
 import { say, showStep } from "./view.js";
 
 const MAX_SERVERS = 9;
 
 const newDialog = /** @type {HTMLDialogElement} */ (byId("new-dialog"));
+const openDialog = /** @type {HTMLDialogElement} */ (byId("open-dialog"));
 const saveDialog = /** @type {HTMLDialogElement} */ (byId("save-dialog"));
 const partitionDialog = /** @type {HTMLDialogElement} */ (byId("partition-dialog"));
 
@@ -29,6 +30,7 @@ function updateControls() {
   byId("heal").hidden = partition.length === 0;
   byId("to-file").hidden = START.lines.length === 0 || isFile(state.lines);
   byId("restore").hidden = session.replaced.length === 0;
+  byId("title").textContent = START.title + (session.scenario && linesFromFile() > 0 ? `: ${session.scenario}` : "");
   byId("seed").textContent = session.details.seed && `seed ${session.details.seed}`;
   byId("report").textContent = session.compileErrors || (stop ? session.details.report : "");
   byId("report").className = session.compileErrors || !stop?.is_refusal ? "failure" : "note";
@@ -47,6 +49,16 @@ async function returnToFile() {
 function beginCluster(size) {
   newDialog.close();
   enqueue(() => load([`servers ${size}`]));
+}
+
+async function showScenarios() {
+  const scenarios = await readScenarios();
+  const { lines } = await ask("read_file");
+  if (lines) scenarios.unshift({ name: "", lines });
+  const buttons = scenarios.map((scenario) =>
+    button({ label: scenario.name || "the file of the command line", run: () => enqueue(() => openScenario(scenario)) }));
+  byId("scenarios").replaceChildren(...buttons);
+  openDialog.showModal();
 }
 
 function openPartitionDialog() {
@@ -69,7 +81,7 @@ function resetSaveDialog() {
 async function save(replace) {
   const name = control("name").value.trim();
   try {
-    const answer = await ask({ save: { lines: state.lines, seed: session.details.seed, name, replace } });
+    const answer = await ask({ save: { ...script(state.lines), seed: session.details.seed, name, replace } });
     byId("replace").hidden = !answer.exists;
     if (answer.exists) throw new Error(`${answer.exists} exists. Replace it, or choose another name.`);
     saveDialog.close();
@@ -98,6 +110,9 @@ byId("rebuild").onclick = () => enqueue(rebuild);
 byId("to-file").onclick = () => enqueue(returnToFile);
 byId("restore").onclick = () => enqueue(() => load(session.replaced, Infinity));
 byId("prompt").onsubmit = () => enqueue(() => runTyped(control("command").value));
+
+byId("open").onclick = () => enqueue(showScenarios);
+openDialog.onclick = () => openDialog.close();
 
 byId("new").onclick = () => enqueue(() => newDialog.showModal());
 byId("cancel-new").onclick = () => newDialog.close();

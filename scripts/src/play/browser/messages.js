@@ -4,7 +4,7 @@
 /** @import { Message, Picture } from "./frames.js" */
 import { button, byId, classes, html, svg } from "./dom.js";
 import { methods } from "./frames.js";
-import { PARTY_RADIUS, positions } from "./ring.js";
+import { PARTY_RADIUS, captionBoxes, positions } from "./ring.js";
 import { START, hooks } from "./state.js";
 
 const DOT_RADIUS = 15;
@@ -47,7 +47,24 @@ function progressOf(picture) {
     const behind = progress.get(link[link.indexOf(message) - 1]?.id) ?? -1;
     const gap = Math.min(0.2, (1 - FIRST_STOP) / link.length);
     const travelled = FIRST_STOP + ((1 - FIRST_STOP) * (message.age_ms ?? 0)) / START.latency_ms;
-    progress.set(message.id, Math.min(1, Math.max(travelled, behind + gap)));
+    progress.set(message.id, besideCaptions(message, Math.min(1, Math.max(travelled, behind + gap))));
+  }
+  return progress;
+}
+
+/**
+ * Returns the next point of a message's way at which it covers no caption, or else an earlier one.
+ * @param {Message} message @param {number} progress
+ */
+function besideCaptions(message, progress) {
+  const r = DOT_RADIUS + 3;
+  for (const step of [0.02, -0.02]) {
+    for (let at = progress; at >= 0 && at <= 1; at += step) {
+      const [x, y] = locate(message, at);
+      const covers = captionBoxes.some((box) =>
+        x + r > box.left && x - r < box.right && y + r > box.top && y - r < box.bottom);
+      if (!covers) return at;
+    }
   }
   return progress;
 }

@@ -3,6 +3,7 @@
 
 /** @import { Picture } from "./frames.js" */
 import { byId, control } from "./dom.js";
+import { drawTimes } from "./fields.js";
 import { contentsOf, drawDots, titleOf } from "./messages.js";
 import { currentPicture, endOf, hasNextStep, hooks, isFlow, state } from "./state.js";
 import { say, selectStep, showPicture, showStep } from "./view.js";
@@ -63,6 +64,7 @@ async function animate(first) {
     await tween(duration, (t) => {
       state.ms = before.ms + (after.ms - before.ms) * t;
       if (mayMove) drawDots(before, after, t);
+      if (isFlow()) drawTimes(before, after, t);
     });
     if (isInterrupted()) break;
     i++;

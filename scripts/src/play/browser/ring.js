@@ -5,20 +5,27 @@
 import { byId, classes, svg } from "./dom.js";
 import { state } from "./state.js";
 
-export const PARTY_RADIUS = 34;
+export const PARTY_RADIUS = 40;
 const RING_RADIUS = 220;
 const CLIENT_SPACING = 210;
 const LINE_HEIGHT = 20;
 const MAX_CAPTION_CHARS = 21;
-const EPOCH_COLOURS = ["#b5dcfa", "#ffd79a", "#b4e7c2", "#e5c8f5", "#f5eea0", "#9fe6e1", "#fcc5d8"];
-const GROUP_COLOURS = ["#d97706", "#2563eb", "#059669", "#9333ea"];
+const TERM_COUNT = Number(getComputedStyle(document.body).getPropertyValue("--term-count"));
+
+/** No term has one of these colours. */
+const GROUP_COLOURS = ["#1b2433", "#6d28d9", "#a3c400"];
 
 /** The centre of each party. @type {Record<string, [x: number, y: number]>} */
 export const positions = {};
 
-/** @param {number | null} epoch */
-export function epochColour(epoch) {
-  return epoch ? EPOCH_COLOURS[(epoch - 1) % EPOCH_COLOURS.length] : "#eef1f5";
+/** The rectangles of the captions. @type {DOMRect[]} */
+export const captionBoxes = [];
+
+/** Returns a style that sets the colours of a term and of its text. @param {number | null} epoch */
+export function epochStyle(epoch) {
+  if (!epoch) return "";
+  const index = epoch % TERM_COUNT;
+  return `--epoch:var(--term-${index});--on-epoch:var(--on-term-${index})`;
 }
 
 /** @param {Picture} picture */
@@ -41,6 +48,12 @@ export function drawRing(picture) {
   document.body.classList.toggle("crowded", servers.length > 5);
   byId("links").replaceChildren(...picture.partition.map(groupShape), ...links);
   byId("parties").replaceChildren(...picture.parties.map((party) => partyShape(party, picture)));
+  captionBoxes.length = 0;
+  for (const { name } of picture.parties) {
+    const box = /** @type {SVGGElement} */ (byId(name).querySelector(".caption")).getBBox();
+    const [x, y] = positions[name];
+    if (box.width > 0) captionBoxes.push(new DOMRect(x + box.x, y + box.y, box.width, box.height));
+  }
   byId("groups").hidden = picture.partition.length === 0;
   byId("groups").textContent = `Partition: ${picture.partition.map((it) => it.join(" ")).join(" | ")}`;
 }
@@ -88,15 +101,17 @@ function partyShape(party, picture) {
     id: name,
     class: classes({ party: true, leads, down, blamed, selected: name === state.selected }),
     transform: `translate(${positions[name]})`,
+    style: epochStyle(party.epoch),
     role: "button",
     tabindex: 0,
   };
   return svg("g", attributes,
     svg("rect", { ...outline, class: "halo" }),
-    svg("rect", { ...outline, class: "body", fill: epochColour(party.epoch) }),
-    leads && svg("path", { class: "crown", d: "M-10,-13 -12,-25 -5,-19 0,-27 5,-19 12,-25 10,-13z" }),
-    svg("text", { class: "name", y: leads ? 4 : 0 }, name),
-    ...captionLines(party),
+    svg("rect", { ...outline, class: "body" }),
+    leads && svg("path", { class: "crown", d: "M-10,-19 -12,-31 -5,-25 0,-33 5,-25 12,-31 10,-19z" }),
+    svg("text", { class: "name", y: -5 }, name),
+    svg("text", { class: "clock", y: 17, "data-clock": picture.parties.indexOf(party) }),
+    svg("g", { class: "caption" }, ...captionLines(party)),
     group >= 0 && badge("ABCDEFGHIJKL"[group], "side", -r),
     blamed && badge("!", "alarm", r),
   );

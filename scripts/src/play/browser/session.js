@@ -9,6 +9,7 @@ import { START, actionPicture, commandOf, currentPicture, endOf, isFile, lineOf,
 import { say, showPicture, showStep } from "./view.js";
 
 /** @typedef {{seed: string, report: string, commands: string[][], build: string}} Details */
+/** @typedef {{name: string, lines?: string[], error?: string}} Scenario */
 
 /** Slow motion adds lines of this length to the script. */
 const FLOW_MS = 1000;
@@ -27,7 +28,14 @@ export const session = {
   compileErrors: "",
   /** The last script that has lost lines, as by a click in its middle. @type {string[]} */
   replaced: [],
+  /** The name of the scenario from the menu. If empty, the file is that of the command line. */
+  scenario: "",
 };
+
+/** Returns a script as the server wants it. @param {string[]} lines */
+export function script(lines) {
+  return { lines, has_file: START.lines.length > 0 };
+}
 
 /** Returns the server's answer, or throws an error for the user. @param {unknown} request */
 export async function ask(request) {
@@ -49,7 +57,7 @@ export async function ask(request) {
 function replay(lines, from) {
   const text = "Your code is still running. The tester stops an endless loop after some seconds.";
   const timer = setTimeout(() => say(text), PATIENCE_MS);
-  return ask({ play: { lines, from } }).finally(() => clearTimeout(timer));
+  return ask({ play: { ...script(lines), from } }).finally(() => clearTimeout(timer));
 }
 
 /** @param {string[]} lines @param {Details} details */
@@ -124,10 +132,36 @@ export async function playSlowMotion() {
   }
 }
 
+/** @returns {Promise<Scenario[]>} */
+export async function readScenarios() {
+  return (await ask("read_scenarios")).scenarios;
+}
+
 /** Returns the lines that the file has now. */
 export async function readFile() {
-  START.lines = (await ask("read_file")).lines ?? START.lines;
+  const file = session.scenario
+    ? (await readScenarios()).find(({ name }) => name === session.scenario)
+    : await ask("read_file");
+  START.lines = file?.lines ?? START.lines;
   return START.lines;
+}
+
+/** Makes a scenario the file of the page, and plays it. @param {Scenario} scenario */
+export async function openScenario({ name, lines, error }) {
+  if (!lines) throw new Error(error);
+  const oldFile = START.lines;
+  // Only the user's own lines are worth restoring.
+  const replaced = isFile(state.lines) || state.steps.length <= 1 ? session.replaced : state.lines;
+  START.lines = lines;
+  try {
+    await load(lines);
+  } catch (error) {
+    START.lines = oldFile;
+    throw error;
+  }
+  session.scenario = name;
+  session.replaced = replaced;
+  showPicture();
 }
 
 export async function rebuild() {
@@ -149,16 +183,26 @@ export async function rebuild() {
 /** Keeps the script for a reload of this tab, and for a new tab with the same address. */
 export function store() {
   const lines = isFile(state.lines) ? null : state.lines;
-  const stored = { lines, stepIndex: state.stepIndex, replaced: session.replaced };
-  for (const storage of [sessionStorage, localStorage]) {
-    storage.setItem(STORAGE_KEY, JSON.stringify({ [location.pathname]: stored }));
+  const stored = { lines, stepIndex: state.stepIndex, replaced: session.replaced, scenario: session.scenario };
+  withStorages((storage) => storage.setItem(STORAGE_KEY, JSON.stringify({ [location.pathname]: stored })));
+}
+
+/** Calls `use` with the storage of all tabs, and then of this one. @param {(storage: Storage) => unknown} use */
+function withStorages(use) {
+  try {
+    use(localStorage);
+    use(sessionStorage);
+  } catch {
+    // The browser blocks its storage, or it is full. Then only a reload loses the script.
   }
 }
 
 /** Loads the script from before a reload, or else the file, or else a new one. */
 export async function resume() {
-  const json = sessionStorage.getItem(STORAGE_KEY) ?? localStorage.getItem(STORAGE_KEY) ?? "{}";
+  let json = "{}";
+  withStorages((storage) => (json = storage.getItem(STORAGE_KEY) ?? json));
   const stored = JSON.parse(json)[location.pathname] ?? {};
+  session.scenario = stored.scenario ?? "";
   const file = await readFile();
   state.lines = stored.lines ?? (file.length > 0 ? file : ["servers 3"]);
   session.replaced = stored.replaced ?? [];

@@ -8,7 +8,7 @@ import { BLANK } from "./frames.js";
 
 /**
  * What `page.rs` has put into the page. `lines` are those of the file. Only a recording has a run.
- * @type {{title: string, lines: string[], latency_ms: number, run: Run}}
+ * @type {{title: string, lines: string[], latency_ms: number, instant: string, run: Run}}
  */
 export const START = JSON.parse(byId("start").textContent ?? "");
 

@@ -2,10 +2,11 @@
 // Shows the current picture, with the script, the caption and the output.
 
 import { byId, classes, control, html, restoreFocus } from "./dom.js";
+import { drawFields } from "./fields.js";
+import { drawLogs } from "./logs.js";
 import { drawDots, listMessages } from "./messages.js";
 import { drawRing } from "./ring.js";
 import { actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, lineOf, linesFromFile, state } from "./state.js";
-import { drawFields, drawLogs } from "./tables.js";
 
 const MAX_OUTPUT_LINES = 300;
 

@@ -25,6 +25,15 @@ fn a_peer_offers_only_the_actions_that_apply() {
 }
 
 #[test]
+fn only_a_refusal_is_drawn_as_one() {
+    let promise = "servers 3\nstart S2 y\nphase S2 with S1";
+    let is_rejection = r#""is_rejection":true"#;
+    assert_shows(&player::play(promise, Some(1)).0.concat(), &["Promise"], &[is_rejection]);
+    let (frames, _) = player::play(&format!("{promise}\nstart S0 x\nphase S0 with S1"), Some(1));
+    assert_shows(&frames.concat(), &[is_rejection], &[]);
+}
+
+#[test]
 fn no_command_delivers_across_a_partition() {
     for (verb, refusal) in [("phase", "separates S0 from S1"), ("decide", "reaches no decision")] {
         let text = format!("servers 3\npartition S0\nstart S0 x\n{verb} S0 with S1 S2");

@@ -12,6 +12,7 @@
 //! server.describe() -> String           optional, for failure reports
 //! server.show_replica(show: impl FnOnce(u64, &dyn Debug))
 //!                                       optional, to compare the replicas
+//! server.shown_raft() -> &Arc<Raft>     optional, for the picture of `lab play --web`
 //!
 //! kvraft1::Clerk::new(ends: Vec<ClientEnd>) -> Clerk, which implements kvsrv1::KvClerk
 //! kvsrv1::KvError::{NoKey, WrongVersion, Maybe}

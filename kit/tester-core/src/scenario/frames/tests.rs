@@ -5,6 +5,7 @@ use std::sync::Arc;
 use labrpc::{ClientEnd, Service};
 use labrt::sync::Mutex;
 use labrt::thread;
+use labrt::time::Instant;
 use record::frame::{FIRST_LINE, Frame, OMIT_PRIVATE};
 use serde_json::{Value, json};
 
@@ -13,7 +14,7 @@ use crate::{ChildTest, Cluster, Net, Node, Setup, ms};
 
 const BUG: &str = "FRAMES_BUG";
 
-struct Server(Arc<Mutex<u64>>);
+struct Server(Arc<Mutex<u64>>, Instant);
 
 impl Server {
     fn new(Setup { ends, me, .. }: Setup) -> Self {
@@ -26,15 +27,16 @@ impl Server {
             let state = Arc::clone(&state);
             thread::spawn(move || misbehave(&bug, &state, &ends[0]));
         }
-        Server(state)
+        Server(state, Instant::now())
     }
 }
 
 /// A comment marks the line that the last frame must give for each bug.
 fn misbehave(bug: &str, state: &Mutex<u64>, end: &ClientEnd) {
     thread::sleep(ms(10));
-    let _guard = state.lock();
+    let secret = state.lock();
     match bug {
+        "assert" => assert!(*secret == 0),                // assert
         "todo" => todo!("2A"),                            // todo
         "panic" => panic!("a secret"),                    // panic
         "deadlock" => drop(state.lock()),                 // deadlock
@@ -64,7 +66,9 @@ impl Node for Server {
     }
 
     fn describe(&self) -> Option<String> {
-        Some(format!("State {{ secret: {} }}", *self.0.try_lock()?))
+        let secret = *self.0.try_lock()?;
+        let due = Some(self.1 + ms(250));
+        Some(format!("State {{ secret: {secret}, due: {due:?}, pause: 50ms }}"))
     }
 }
 
@@ -136,21 +140,22 @@ fn the_last_frame_marks_the_server_and_gives_the_line() {
             let mark = format!("// {bug}");
             let index = include_str!("tests.rs").lines().position(|it| it.ends_with(&mark));
             let line = format!("tests.rs:{}", index.unwrap() + 1);
-            assert!(
-                stop["location"].as_str().is_some_and(|it| it.ends_with(&line)),
-                "{bug}: {stop}"
-            );
+            let place = stop["location"].as_str().and_then(|it| it.split(" in `").next());
+            assert!(place.is_some_and(|it| it.ends_with(&line)), "{bug}: {stop}");
         }
     }
 }
 
 #[test]
-fn frames_show_fields_clients_partitions_and_locks() {
+fn frames_show_fields_clocks_clients_partitions_and_locks() {
     let Some(frames) = frames(ChildTest::new(), "call", || test_own::<BuggyLab>(|| {})) else {
         return;
     };
     let parties = &frames[0]["parties"];
-    assert_eq!(parties[1]["fields"], json!([["secret", "7"]]));
+    assert_eq!(
+        parties[1]["fields"],
+        json!([["secret", "7"], ["due", "Some(⏱250)"], ["pause", "50ms"]])
+    );
     assert_eq!(parties[1]["notice"], "no view");
     assert_eq!([&parties[2]["is_client"], &parties[3]["is_client"]], [false, true]);
     assert_eq!(
@@ -160,16 +165,21 @@ fn frames_show_fields_clients_partitions_and_locks() {
     let call = frames.iter().find(|frame| frame["sent"][0]["method"] == "Ping").unwrap();
     assert_eq!(call["partition"], json!([["S0", "C0"], ["S1"], ["S2"]]));
     assert_eq!(call["waiting"][0]["is_blocked"], true);
+    // Only the clock of S1 has run, and S1 calls after 10 ms.
+    assert_eq!(call["clocks_ms"], json!([0, 10, 0, 0]));
     assert_eq!(call["parties"][0]["notice"], "state is locked");
 }
 
 #[test]
 fn a_recording_has_no_fields_warnings_or_source_code() {
-    let child = ChildTest::new().env(OMIT_PRIVATE, "1");
-    let Some(frames) = frames(child, "panic", || test_own::<BuggyLab>(|| {})) else { return };
-    assert_eq!(frames.last().unwrap()["stop"]["headline"], "the code panics");
-    let text = Value::from(frames).to_string();
-    for private in ["secret", "a warning", "tests.rs"] {
-        assert!(!text.contains(private), "{private}: {text}");
+    for bug in ["panic", "assert", "deadlock", "spin"] {
+        let child = ChildTest::new().env(OMIT_PRIVATE, "1");
+        let Some(frames) = frames(child, bug, || test_own::<BuggyLab>(|| {})) else { return };
+        let headline = &frames.last().unwrap()["stop"]["headline"];
+        assert_eq!(headline == "the code panics", matches!(bug, "panic" | "assert"), "{headline}");
+        let text = Value::from(frames).to_string();
+        for private in ["secret", "a warning", "tests.rs", "misbehave"] {
+            assert!(!text.contains(private), "{private}: {text}");
+        }
     }
 }

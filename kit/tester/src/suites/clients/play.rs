@@ -2,6 +2,8 @@
 //!
 //! A lab adds the commands for its own operations, such as `put`, and for checking their results.
 
+mod raft_view;
+
 use std::fmt;
 use std::sync::Arc;
 
@@ -13,6 +15,8 @@ use crate::scenario::{
     Command, Fate, Lab, Limit, Message, Messages, Painter, Party, States, client, name, read_view,
 };
 use crate::{Cluster, Node, ms};
+#[doc(hidden)]
+pub use raft_view::{RaftView, ReadRaft};
 
 /// How long a clerk may need to find a server.
 const SEARCH: Limit = Limit::Time(ms(10_000));
@@ -99,11 +103,21 @@ impl<C> Parties<C> {
         &self,
         offer_operations: impl Fn(&mut Party) + Send + Sync + 'static,
     ) -> Painter<Box<dyn Node>> {
+        self.painter_with_raft(|_| None, offer_operations)
+    }
+
+    /// Like [`painter`](Self::painter), but also draws the Raft of each server that shows it.
+    #[doc(hidden)]
+    pub fn painter_with_raft(
+        &self,
+        read_raft: ReadRaft,
+        offer_operations: impl Fn(&mut Party) + Send + Sync + 'static,
+    ) -> Painter<Box<dyn Node>> {
         let operations = Vec::from_iter(self.clients.iter().map(|it| Arc::clone(&it.latest)));
         let roles = Arc::clone(&self.roles);
         Box::new(move |id, node, party| {
             if let Some(node) = node {
-                paint_server(party, id, node, &roles.get());
+                paint_server(party, id, node, &roles.get(), read_raft);
             } else if party.is_client {
                 paint_client(party, &operations[id - client(0)].lock(), &offer_operations);
             }
@@ -275,16 +289,20 @@ fn describe_server(lab: &impl Lab, server: usize) -> (Role, String) {
     (role, text)
 }
 
-fn paint_server(party: &mut Party, server: usize, node: &dyn Node, roles: &[Role]) {
-    party.leads = roles[server] == Role::Leader;
-    if party.leads {
+fn paint_server(party: &mut Party, server: usize, node: &dyn Node, roles: &[Role], read: ReadRaft) {
+    let mut applied = None;
+    let mut raft = None;
+    read_view(party, || {
+        node.show_replica(&mut |index, _| applied = Some(index));
+        raft = read(node);
+        (applied.is_some() || raft.is_some()).then_some(())
+    });
+    if let Some(raft) = raft {
+        raft.paint(party, applied.unwrap_or(0));
+    } else if roles[server] == Role::Leader {
+        party.leads = true;
         party.caption.push("leader".to_owned());
     }
-    let applied = read_view(party, || {
-        let mut applied = None;
-        node.show_replica(&mut |index, _| applied = Some(index));
-        applied
-    });
     party.caption.extend(applied.map(|index| format!("applied {index}")));
     // A plain `tick` is refused unless the server sends. A leader may wait for replies first.
     let has_peer = (0..roles.len()).any(|peer| peer != server && roles[peer] != Role::Down);
