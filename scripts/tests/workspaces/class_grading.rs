@@ -67,6 +67,30 @@ fn every_entry_gets_a_grade_or_a_reason() {
 }
 
 #[test]
+fn a_released_solution_gets_a_warning_and_a_zero_gets_its_reason() {
+    let class = Submissions::new();
+    for name in ["copied", "own", "typo"] {
+        class.copy(name, "plain/raft");
+    }
+    class.copy("untouched", "starter/raft");
+    class.edit("copied", "raft/src/raft.rs", "\n", "\r\n");
+    class.edit("own", "raft/src/raft.rs", "voted_for", "vote_of_term");
+    class.edit("typo", "raft/src/raft.rs", "state.voted_for", "state.voted");
+    let (folder, csv) = (class.folder(), class.folder().with_file_name("grades.csv"));
+    let options = ["grade", "--all", folder.to_str().unwrap(), "--csv", csv.to_str().unwrap()];
+    let output = lab(&[&options[..], &QUICK_ARGS].concat(), |_| {});
+    assert!(output.status.success(), "{output:?}");
+    let [lines, warnings] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    let note = "raft is the solution that the kit hands out";
+    assert!(warnings.contains(&format!("warning: copied: {note}\n")), "{warnings}");
+    assert_eq!(warnings.matches(note).count(), 1, "{warnings}");
+    let csv = fs::read_to_string(csv).unwrap();
+    assert!(csv.contains(&format!("\ncopied,4,4,4,{note},")), "{csv}");
+    assert!(lines.contains(" s; raft does not compile\nuntouched: 0 of 4 points"), "{lines}");
+    assert!(lines.contains(" s; initial_election_2A: seed 0x1: "), "{lines}");
+}
+
+#[test]
 fn a_late_student_joins_the_grades_of_the_class() {
     let class = Submissions::new();
     let options = ["kvsrv:basic_2", "--year=2024", "--seeds=1", "--real=0", "--resume"];

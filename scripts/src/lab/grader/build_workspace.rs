@@ -248,6 +248,26 @@ impl BuildWorkspace {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
+    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out.
+    ///
+    /// Only the files that the solution changes count. `lib.rs` does not count either: it only
+    /// declares modules, and its documentation depends on the other labs of a workspace.
+    pub(super) fn is_released_solution(&self, code: &Submission, lab: &str) -> bool {
+        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace("\r\n", "\n");
+        let mut has_match = false;
+        for (path, ours) in self.solution.files.iter().filter(|(path, _)| path.starts_with(lab)) {
+            let is_given = self.items.iter().any(|it| it.path == *path && it.contents == *ours);
+            if is_given || path.ends_with("lib.rs") {
+                continue;
+            }
+            if code.files.get(path).is_none_or(|theirs| text(theirs) != text(ours)) {
+                return false;
+            }
+            has_match = true;
+        }
+        has_match
+    }
+
     fn write_sources(
         &self,
         code: &Submission,

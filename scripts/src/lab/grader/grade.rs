@@ -395,8 +395,15 @@ impl<'a> Grader<'a> {
         let other =
             other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
         let late = self.stop.is_requested().then(|| session::TIME_LIMIT_NOTE.to_owned());
-        let shared = report::shared_static_note(&tests);
-        if let Some(note) = &shared {
+        let mut warnings = Vec::from_iter(report::shared_static_note(&tests));
+        for lab in self.builder.student_labs() {
+            let name = self.builder.package_name(lab.package);
+            let is_graded = tests.iter().any(|test| test.tally.package == lab.package);
+            if is_graded && self.builder.is_released_solution(code, &name) {
+                warnings.push(format!("{name} is the solution that the kit hands out"));
+            }
+        }
+        for note in &warnings {
             let line = format!("{}: {note}", entry.name);
             printing::error_line!("warning: {}", printing::escaped(&line));
         }
@@ -406,7 +413,7 @@ impl<'a> Grader<'a> {
         Grade {
             hidden_problems: Some(hidden_problems),
             digest: entry.digest().filter(|_| late.is_none()).unwrap_or_default(),
-            notes: code.warning().into_iter().chain(other).chain(late).chain(shared).collect(),
+            notes: code.warning().into_iter().chain(other).chain(late).chain(warnings).collect(),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         }
     }

@@ -23,11 +23,31 @@ const HTML_HEADER: &str = include_str!("page.html");
 /// Leaves room for extensions within the usual limit of 255 bytes.
 const MAX_FILE_NAME_BYTES: usize = 239;
 
+fn score(Grade { name, points, of, wall_s, .. }: &Grade) -> String {
+    format!("{}: {points} of {of} points in {wall_s:.0} s", printing::escaped(name))
+}
+
 fn summary(grade: &Grade) -> String {
-    let Grade { name, points, of, wall_s, .. } = grade;
     let note = undecided_note(grade.tests.iter().map(|test| &test.tally));
     let forged = forgery_note(grade).map(|line| format!("; {line}")).unwrap_or_default();
-    format!("{}: {points} of {of} points in {wall_s:.0} s{forged}{note}", printing::escaped(name))
+    format!("{}{forged}{note}", score(grade))
+}
+
+/// Returns a submission's only line in the output for a class. It has the notes, and it names the
+/// first failure if no build problem explains a zero.
+fn summary_with_reasons(grade: &Grade) -> String {
+    let mut reasons = vec![one_line_remarks(grade)];
+    if grade.points == 0.0
+        && grade.problems.is_empty()
+        && let Some(test) = grade.tests.iter().find(|test| test.tally.failed > 0)
+    {
+        reasons.push(format!("{}: {}", test.tally.name(), score_reason(grade, test)));
+    }
+    let mut line = score(grade);
+    for reason in reasons.iter().filter(|reason| !reason.is_empty()) {
+        let _ = write!(line, "; {}", printing::escaped(reason));
+    }
+    line
 }
 
 /// Flags code that tampered with the tester's report, so that its zero stands out.
@@ -100,7 +120,7 @@ fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.
 pub(super) fn to_text(name: &str, row: Row<'_>, short: bool) -> String {
     let grade = match row {
-        Ok(grade) if short => return summary(grade) + "\n",
+        Ok(grade) if short => return summary_with_reasons(grade) + "\n",
         Ok(grade) => grade,
         Err(fault) => {
             return printing::escaped(&format!("{name}: not graded: {fault}")).into_owned() + "\n";
@@ -399,7 +419,12 @@ pub(super) mod tests {
             kvraft does not compile:\nerror: <x>\n\
             alice & bob: 4 of 12 points in 2 s\n";
         assert_eq!(to_text("", Ok(&sample_grade()), false), expected);
-        assert_eq!(to_text("", Ok(&sample_grade()), true), "alice & bob: 4 of 12 points in 2 s\n");
+        let line = "alice & bob: 4 of 12 points in 2 s; kvraft does not compile\n";
+        assert_eq!(to_text("", Ok(&sample_grade()), true), line);
+        let failed = sample_grade().tests[1..2].to_vec();
+        let zero = Grade::new("cy", Duration::ZERO, BTreeMap::new(), failed);
+        let line = "cy: 0 of 4 points in 0 s; y_2A: seed 0x3: <no> leader (at a.rs:1)\n";
+        assert_eq!(to_text("", Ok(&zero), true), line);
     }
 
     #[test]
@@ -436,7 +461,8 @@ pub(super) mod tests {
     fn every_table_marks_a_forged_result() {
         let mut grade = sample_grade();
         grade.tests[1].is_forged = true;
-        let line = "alice & bob: 4 of 12 points in 2 s; FORGED results in 1 test\n";
+        let line = "alice & bob: 4 of 12 points in 2 s; FORGED results in 1 test; \
+                    kvraft does not compile\n";
         assert_eq!(to_text("", Ok(&grade), true), line);
         let grades = class_results(grade);
         let csv = String::from_utf8(csv_report::csv(&grades)).unwrap();
