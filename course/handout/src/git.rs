@@ -14,6 +14,8 @@ const HOOK_ENV_VARS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GI
 
 const AUTHOR_EMAIL: &str = "labs@localhost";
 
+const SHA256_HEX_DIGITS: usize = 64;
+
 /// Returns a Git command that runs in a folder and ignores any enclosing repository. Otherwise the
 /// paths in a patch would be relative to that repository's root, and `git apply` would silently
 /// skip all files as being outside the folder.
@@ -22,6 +24,8 @@ fn git_command<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I)
     // Without this option, `git status` would write to the index.
     command.arg("--no-optional-locks").args(arguments).current_dir(folder).env("LC_ALL", "C");
     command.env("GIT_CEILING_DIRECTORIES", folder.parent().unwrap_or(folder));
+    // Git cannot fetch between repositories with different hashes, and Git 3 defaults to SHA-256.
+    command.env("GIT_DEFAULT_HASH", "sha1");
     for name in HOOK_ENV_VARS {
         command.env_remove(name);
     }
@@ -79,7 +83,7 @@ pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
     let names = if root.join(".git").exists() {
         run(root, list, "")
     } else {
-        run_in_temp_repo(root, &list)
+        run_in_temp_repo(root, None, &list, "")
     }?;
     Ok(parse_paths(&names))
 }
@@ -100,9 +104,11 @@ fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
         .collect()
 }
 
-pub(crate) fn hash_object(folder: &Path, text: &[u8]) -> Result<String, String> {
-    let hash = run(folder, ["hash-object", "--stdin"], &String::from_utf8_lossy(text))?;
-    Ok(String::from_utf8_lossy(&hash).trim().to_owned())
+/// Returns whether a file with this text has this hash.
+pub(crate) fn has_hash(folder: &Path, text: &[u8], hash: &str) -> Result<bool, String> {
+    let text = String::from_utf8_lossy(text);
+    let found = run_in_temp_repo(folder, Some(hash), &["hash-object", "--stdin"], &text)?;
+    Ok(found.trim_ascii() == hash.as_bytes())
 }
 
 /// Returns the file hashes of the root commit, if [`create`] made it with this message.
@@ -124,15 +130,26 @@ pub(crate) fn first_commit_files(folder: &Path, message: &str) -> Vec<(PathBuf, 
     text(&["ls-tree", "-r", commit]).lines().filter_map(file).collect()
 }
 
-/// Runs Git as if the folder were a new repository, but changes nothing there.
-fn run_in_temp_repo(folder: &Path, arguments: &[&str]) -> Result<Vec<u8>, String> {
+/// Runs Git as if the folder were a new repository, but changes nothing there. The repository uses
+/// the algorithm of `sample_hash`, or else SHA-1.
+pub(crate) fn run_in_temp_repo(
+    folder: &Path,
+    sample_hash: Option<&str>,
+    arguments: &[&str],
+    input: &str,
+) -> Result<Vec<u8>, String> {
     static NEXT_ID: AtomicU32 = AtomicU32::new(0);
     let name = format!("handout-{}-{}.git", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
     let empty = env::temp_dir().join(name);
     fs::create_dir(&empty).map_err(|error| failed("create", &empty, &error))?;
     let options = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
-    let output = run(&empty, ["init", "--quiet", "--bare"], "")
-        .and_then(|_| run(folder, options.into_iter().chain(arguments.iter().map(OsStr::new)), ""));
+    let mut init = vec!["init", "--quiet", "--bare"];
+    if sample_hash.is_some_and(|hash| hash.len() == SHA256_HEX_DIGITS) {
+        init.push("--object-format=sha256");
+    }
+    let output = run(&empty, init, "").and_then(|_| {
+        run(folder, options.into_iter().chain(arguments.iter().map(OsStr::new)), input)
+    });
     // An error only leaves a small temporary folder.
     let _ = fs::remove_dir_all(&empty);
     output

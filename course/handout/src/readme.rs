@@ -26,7 +26,7 @@ pub(crate) fn merge(folder: &Path, old: &Record, new: &[Item]) -> Result<MergedR
     let hash = old.hash_of_kit_file(README.as_ref()).unwrap_or_default();
     let base = checkout::read(&folder.join(README_ORIGINAL))
         .or_else(|_| git::run(folder, ["cat-file", "blob", hash], ""));
-    if base.as_ref() == Ok(&own) || git::hash_object(folder, &own)? == hash {
+    if base.as_ref() == Ok(&own) || git::has_hash(folder, &own, hash)? {
         return readme(new.contents.clone(), String::new());
     }
     let note = format!(

@@ -51,7 +51,8 @@ impl Record {
     ) -> Result<Self, String> {
         let name = |item: &Item| PathBuf::from(links::to_slash(&item.path));
         let (students, kit): (Vec<_>, Vec<_>) = items.iter().partition(|item| item.is_students);
-        let mut kit = hash_files(folder, kit.into_iter().map(name).collect())?;
+        let old = update.map(|(old, _)| old);
+        let mut kit = hash_files(folder, old, kit.into_iter().map(name).collect())?;
         // The README in the folder may have edits.
         kit.insert(README.into(), kit[Path::new(README_ORIGINAL)].clone());
         let is_unedited = |item: &&Item| {
@@ -62,6 +63,7 @@ impl Record {
         let mut skeletons = update.map(|(old, _)| old.skeleton_hashes.clone()).unwrap_or_default();
         skeletons.extend(hash_files(
             folder,
+            old,
             students.into_iter().filter(is_unedited).map(name).collect(),
         )?);
         Ok(Record {
@@ -162,7 +164,8 @@ impl Record {
     pub(crate) fn unedited_files(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
         let is_file =
             |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|it| it.is_file());
-        let found = hash_files(folder, self.skeletons().filter(is_file).cloned().collect())?;
+        let found =
+            hash_files(folder, Some(self), self.skeletons().filter(is_file).cloned().collect())?;
         let same = found.into_iter().filter(|(path, hash)| self.skeleton_hashes[path] == *hash);
         Ok(same.map(|(path, _)| path).collect())
     }
@@ -195,7 +198,7 @@ impl Record {
         let is_new =
             |path: &Path| new.iter().any(|item| item.path == path && item.matches_disk(folder));
         let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
-        let found = hash_files(folder, present.collect())?;
+        let found = hash_files(folder, Some(self), present.collect())?;
         let changed = found.into_iter().filter(|(path, hash)| self.kit_hashes[path] != *hash);
         Ok(changed
             .map(|(path, _)| path)
@@ -225,12 +228,18 @@ fn parse_field<T: DeserializeOwned>(fields: &Map<String, Value>, name: &str) -> 
     T::deserialize(value).map_err(|error| format!("field `{name}`: {error}"))
 }
 
-/// Returns Git's hashes of these files, with LF line endings.
-fn hash_files(folder: &Path, paths: Vec<PathBuf>) -> Result<BTreeMap<PathBuf, String>, String> {
+/// Returns Git's hashes of these files, with LF line endings. They use the algorithm of `record`,
+/// because the workspace's repository may have a different one.
+fn hash_files(
+    folder: &Path,
+    record: Option<&Record>,
+    paths: Vec<PathBuf>,
+) -> Result<BTreeMap<PathBuf, String>, String> {
     let text = |path: &PathBuf| path.to_str().expect("the kit's names are UTF-8").to_owned() + "\n";
     let input: String = paths.iter().map(text).collect();
     let arguments = ["-c", "core.autocrlf=input", "hash-object", "--stdin-paths"];
-    let output = git::run(folder, arguments, &input)?;
+    let sample = record.and_then(|record| record.hash_of_kit_file(README.as_ref()));
+    let output = git::run_in_temp_repo(folder, sample, &arguments, &input)?;
     let output = String::from_utf8(output).expect("hashes are ASCII");
     Ok(paths.into_iter().zip(output.lines().map(str::to_owned)).collect())
 }

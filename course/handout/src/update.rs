@@ -99,6 +99,16 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
             text += &format!("{what}: {}\n", Vec::from_iter(names).join(", "));
         }
     }
+    for lab in old.handout.labs.iter().filter(|lab| old.handout.is_solved(lab.package)) {
+        let name = handout.edition.package(lab);
+        let folder = Path::new(&name);
+        if written.iter().any(|it| it.starts_with(folder) && !item::is_student_test(it)) {
+            text += &format!(
+                "The released solution of {name} has changed: students who pull it must choose \
+                 between it and their own code again (book/src/updates.md)\n"
+            );
+        }
+    }
     Ok(text + &readme.note + &debug_notes + &old.facade_notes() + &old.view_warnings(&items))
 }
 
@@ -346,7 +356,7 @@ impl OldWorkspace<'_> {
                 plan.to_write.push(item);
             } else if let Some(hash) = handed_out {
                 let is_code = is_there && is_source && lab.is_some();
-                if is_code && git::hash_object(self.folder, &item.contents)? != *hash {
+                if is_code && !git::has_hash(self.folder, &item.contents, hash)? {
                     plan.edited_outdated.push(path);
                 }
             } else if !is_there && path == Path::new(settings::IGNORE_FILE) {

@@ -6,9 +6,13 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use crate::support::{Workspace, repo_root};
+use crate::update::make_outdated;
 
 /// Common Git settings that affect a plain `git pull`.
 const GIT_CONFIGS: [&str; 3] = ["pull.rebase=true", "pull.ff=only", "color.ui=never"];
+
+/// A file of the kit, to which a student has added a debug line.
+const EDITED_TEST: &str = "raft/tests/raft/election.rs";
 
 /// What a student has done before the update.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -24,14 +28,14 @@ enum Edits {
 fn handbook_commands(heading: &str, row: Option<&str>) -> Vec<String> {
     let page = fs::read_to_string(repo_root().join("book/src/updates.md")).unwrap();
     let section = page.split("\n## ").find(|text| text.starts_with(heading)).unwrap();
-    let command = |line: &str| match row {
-        _ if line.starts_with("git ") => Some(line.to_owned()),
-        Some(row) if line.starts_with(&format!("| {row} |")) => {
-            line.rsplit('`').nth(1).map(|command| command.replace("LAB", "raft"))
+    let mut commands = Vec::new();
+    for line in section.lines() {
+        if line.starts_with("git ") || row.is_some_and(|it| line.starts_with(&format!("| {it} |")))
+        {
+            commands.extend(line.split('`').filter(|text| text.starts_with("git ")));
         }
-        _ => None,
-    };
-    section.lines().filter_map(command).collect()
+    }
+    commands.iter().map(|command| command.replace("LAB", "raft")).collect()
 }
 
 struct StudentClone(PathBuf);
@@ -57,8 +61,8 @@ impl StudentClone {
         student
     }
 
-    /// Copies the instructor's files without their history, and edits Raft. As with some programs
-    /// that unpack ZIP files, the scripts are no longer executable.
+    /// Copies the instructor's files without their history, and edits Raft and a test. As with
+    /// some programs that unpack ZIP files, the scripts are no longer executable.
     fn download(course: &Workspace, name: &str) -> Self {
         let student = StudentClone(course.root().with_file_name(name));
         for file in course.git("ls-files").lines() {
@@ -67,6 +71,7 @@ impl StudentClone {
             fs::write(path, fs::read(course.root().join(file)).unwrap()).unwrap();
         }
         student.write("raft/src/raft.rs", "// my Raft\n");
+        student.write(EDITED_TEST, &(course.read(EDITED_TEST) + "// my debug line\n"));
         student
     }
 
@@ -79,7 +84,8 @@ impl StudentClone {
                 return Err(output);
             }
             if line.starts_with("git diff") {
-                assert!(["", "raft/src/raft.rs\n"].contains(&&*output), "{line}: {output}");
+                let edited = format!("raft/src/raft.rs\n{EDITED_TEST}\n");
+                assert!(output.is_empty() || output == edited, "{line}: {output}");
             }
         }
         Ok(())
@@ -97,6 +103,8 @@ impl StudentClone {
             git.args(if index % 2 == 0 { piece.split_whitespace().collect() } else { vec![piece] });
         }
         git.env("GIT_CONFIG_GLOBAL", self.0.join("none")).env("GIT_CONFIG_NOSYSTEM", "1");
+        // The default of Git 3.
+        git.env("GIT_DEFAULT_HASH", "sha256");
         for role in ["AUTHOR", "COMMITTER"] {
             git.env(format!("GIT_{role}_NAME"), "student").env(format!("GIT_{role}_EMAIL"), "s@x");
         }
@@ -174,6 +182,29 @@ fn a_student_keeps_their_code_or_takes_the_solution() {
 }
 
 #[test]
+fn a_fix_of_a_released_solution_stays_out_of_a_students_own_code() {
+    let course = Workspace::new("--lab raft");
+    let [edited, removed] = ["a", "b"]
+        .map(|name| StudentClone::new(&course, name, GIT_CONFIGS[2], Edits::Conflicting, true));
+    removed.run_ok("git rm raft/src/raft.rs");
+    let notice = "The released solution of raft has changed";
+    assert!(!course.update("--with-solution raft").contains(notice));
+    make_outdated(&course, "raft/src/raft.rs");
+    for is_fixed in [false, true] {
+        if is_fixed {
+            let text = course.update("");
+            assert!(text.contains(notice), "{text}");
+        }
+        commit_update(&course);
+        for student in [&edited, &removed] {
+            let own = raft_files(&student.0);
+            student.update(Some("your own code"), || {});
+            assert!(raft_files(&student.0) == own, "{}", student.0.display());
+        }
+    }
+}
+
+#[test]
 fn a_student_pulls_a_fix_and_resolves_conflicts() {
     let course = Workspace::new("--lab raft");
     let student =
@@ -209,7 +240,7 @@ fn a_copy_without_history_takes_two_updates() {
     course.git("tag --no-sign v2");
     let template = StudentClone::download(&course, "template");
     template.write(".github/grading.yml", "# from the platform\n");
-    template.run_ok("git init --initial-branch=work");
+    template.run_ok("git init --initial-branch=work --object-format=sha1");
     template.run_ok("git add --all");
     template.run_ok("git commit --message Copy");
 
@@ -225,7 +256,10 @@ fn a_copy_without_history_takes_two_updates() {
         let compare = format!("git diff --name-only {}", course.git("rev-parse HEAD"));
         for (student, added) in [(&zip, ""), (&template, ".github/grading.yml\n")] {
             student.update(None, || panic!("there is a conflict"));
-            assert_eq!(student.run_ok(&compare), format!("{added}raft/src/raft.rs\n"));
+            assert_eq!(
+                student.run_ok(&compare),
+                format!("{added}raft/src/raft.rs\n{EDITED_TEST}\n")
+            );
             assert_eq!(student.run_ok("git show HEAD:raft/src/raft.rs"), "// my Raft\n");
         }
     }

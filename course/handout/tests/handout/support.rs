@@ -18,6 +18,8 @@ pub(crate) fn run_handout(folder: &Path, arguments: &str) -> (Option<i32>, Strin
     // Background maintenance would modify a new repository while it is being copied.
     command.env("GIT_CONFIG_COUNT", "1");
     command.env("GIT_CONFIG_KEY_0", "maintenance.auto").env("GIT_CONFIG_VALUE_0", "false");
+    // The default of Git 3.
+    command.env("GIT_DEFAULT_HASH", "sha256");
     let output = command.arg(folder).args(arguments.split_whitespace()).output().unwrap();
     (output.status.code(), String::from_utf8(output.stderr).unwrap())
 }

@@ -32,6 +32,27 @@ fn an_update_keeps_the_files_of_the_student() {
 }
 
 #[test]
+fn an_update_does_not_depend_on_the_hash_algorithm() {
+    let workspace = Workspace::new("--lab raft");
+    std::fs::remove_dir_all(workspace.root().join(".git")).unwrap();
+    workspace.git("init --object-format=sha256");
+    workspace.write("raft/src/raft.rs", "// my own Raft\n");
+    assert!(!workspace.update("").contains("raft.rs"));
+
+    // Under Git 3, earlier releases recorded SHA-256 hashes.
+    workspace.write("raft/src/raft.rs", "// an older skeleton\n");
+    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    for table in ["kit", "skeletons"] {
+        let files = record[table].as_object_mut().unwrap();
+        let names = Vec::from_iter(files.keys().cloned()).join(" ");
+        let hashes = workspace.git(&format!("hash-object {names}"));
+        files.values_mut().zip(hashes.lines()).for_each(|(old, hash)| *old = hash.into());
+    }
+    workspace.write(".handout.json", &record.to_string());
+    assert!(workspace.update("").contains("New from the kit: raft/src/raft.rs\n"));
+}
+
+#[test]
 fn an_update_preserves_the_signature_of_check_kept() {
     let harness = "shardctrler/tests/shardctrler/harness.rs";
     let of_1367befd = "pub(crate) fn check_kept(more: &Config, fewer: &Config) {}";
