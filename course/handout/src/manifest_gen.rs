@@ -8,13 +8,19 @@ use crate::manifest::{inherited_dependency, remove_key};
 use crate::{facades, settings};
 
 /// Returns the `Cargo.toml` of a workspace with only the packages in these folders.
-/// Its versions are the same as in the kit.
+/// Its versions are the same as in the kit. A plain `cargo test` builds only the `labs`.
 ///
 /// The manifest also has the year of the course. dstest reads the year there, because the
 /// names of the parts depend on it.
-pub(crate) fn for_workspace(mut kit: DocumentMut, members: &[String], year: u16) -> String {
+pub(crate) fn for_workspace(
+    mut kit: DocumentMut,
+    labs: &[String],
+    members: &[String],
+    year: u16,
+) -> String {
     let workspace = &mut kit["workspace"];
     workspace["members"] = value(Array::from_iter(members));
+    workspace["default-members"] = value(Array::from_iter(labs));
     workspace["metadata"] = Table::from_iter([("labs_of", i64::from(year))]).into();
     if let Some(dependencies) = workspace["dependencies"].as_table_mut() {
         dependencies.retain(|key, source| {
@@ -27,8 +33,7 @@ pub(crate) fn for_workspace(mut kit: DocumentMut, members: &[String], year: u16)
         facades::add_features(dependencies);
         facades::add_hyphen_aliases(dependencies);
     }
-    // These settings only apply to the kit's own layout.
-    remove_key(workspace, "default-members");
+    // This setting only applies to the kit's own layout.
     remove_key(workspace, "exclude");
     settings::adapt_root_manifest(&mut kit);
     // Cargo warns about the profile of a package that the workspace lacks.
@@ -99,7 +104,7 @@ mod tests {
     fn a_workspace_has_only_its_packages() {
         let kit = r#"[workspace]
 members = ["raft", "editions/*/*", "benches"]
-default-members = ["raft"]
+default-members = ["raft", "kvraft"]
 # Not a package.
 exclude = ["starter/workspace"]
 
@@ -121,6 +126,7 @@ zip.opt-level = 0
 "#;
         let handout = r#"[workspace]
 members = ["raft", "kit/labrt"]
+default-members = ["raft"]
 
 [workspace.dependencies]
 log = "0.4" # the reason
@@ -133,7 +139,8 @@ labs_of = 2025
 [profile.dev]
 opt-level = 1
 "#;
-        let made = for_workspace(parse_toml(kit), &["raft", "kit/labrt"].map(String::from), 2025);
+        let members = ["raft", "kit/labrt"].map(String::from);
+        let made = for_workspace(parse_toml(kit), &members[..1], &members, 2025);
         assert!(made.starts_with(handout) && !made.contains("benches"), "{made}");
         let (_, profiles) = made.split_once("[profile.dev.package]").unwrap();
         assert!(profiles.contains("\nzip = { incremental = false, opt-level = 0 }\n"), "{made}");
