@@ -60,6 +60,11 @@ pub(super) fn find(
 ) -> Vec<String> {
     let Some(root) = sources.first() else { return Vec::new() };
     let import = LabstdImport::detect(&root.tokens);
+    // Most labs have nothing that could bypass the simulator, and finding all paths is slow.
+    if import == LabstdImport::Complete && !dependencies.values().any(|it| may_bypass(&it.package))
+    {
+        return Vec::new();
+    }
     // The student owns only this file of a lab's tests. An edit of the root would block updates.
     let is_kit_root = root.name.ends_with("/main.rs")
         && sources.iter().any(|source| source.name.ends_with("/mine.rs"));
@@ -148,6 +153,12 @@ impl LabstdImport {
             }
         }
     }
+}
+
+/// Whether a package has any item for which [`remedy`] suggests a fix.
+fn may_bypass(package: &str) -> bool {
+    let is_unsupported = UNSUPPORTED_CRATES.iter().any(|(name, _)| *name == package);
+    is_unsupported || REPLACED_CRATES.contains(&package) || package == "futures"
 }
 
 /// Suggests a fix if this item of a dependency is nondeterministic.

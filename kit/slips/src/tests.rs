@@ -166,6 +166,18 @@ fn a_hint_for_mine_rs_leaves_the_root_of_the_tests_alone() {
     assert!(tokio.ends_with("use labstd::thread instead of tokio"), "{tokio}");
 }
 
+#[test]
+fn only_the_provided_tests_of_a_workspace_are_skipped() {
+    let record = r#"{"kit": {"kv/tests/my_tests/election.rs": "1", "kv/tests/my_tests/main.rs": "2"},
+        "skeletons": {"kv/tests/my_tests/mine.rs": "3"}}"#;
+    for (name, count) in [("election", 0), ("main", 1), ("mine", 1), ("mine/a", 1), ("added", 1)] {
+        let path = format!("tests/my_tests/{name}.rs");
+        let root = ("tests/my_tests/main.rs", "");
+        let files = [("../.handout.json", record), root, (&path, "use std::thread::sleep;")];
+        assert_eq!(lint("", &files).of_machine.len(), count, "{name}");
+    }
+}
+
 const WITH_ATOMICS: &str = "labstd = { workspace = true, features = ['atomics'] }";
 
 #[test]
