@@ -49,6 +49,17 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/full ${{ matrix.part }}
 
+  # This is not a part of .ci/full, because the database of advisories needs a network.
+  advisories:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          command: check advisories
+          rust-version: ${{ env.RUSTUP_TOOLCHAIN }}
+
   # Students use the newest Rust. When the gate passes with it, raise the version above.
   stable:
     runs-on: ubuntu-latest
