@@ -4,6 +4,9 @@ Links in the Markdown files lead to the other files in the repository, so that t
 mdBook. But mdBook can put pages only below book/src. This program gives each guide such a place,
 and adjusts the links. A link to a file that is no page becomes text. A paragraph that ends with a
 link to a recording gets the player below it.
+
+.ci/pages sets the address of the repository. Links to other files then lead there, and the text in
+a `<!-- published` comment becomes visible.
 """
 
 import base64
@@ -26,6 +29,8 @@ LINK = re.compile(r"(!?)\[([^\[\]]+)\]\(([^():#\s]+)(#[^()\s]*)?\)")
 
 RECORDING_LINK = re.compile(r"\[([^\[\]]+)\]\(([./]*recordings/[^()\s]+)\)\.?\n\n")
 
+PUBLISHED_TEXT = re.compile(r"<!-- published\n(.*?)-->\n", re.DOTALL)
+
 
 def chapters(items: list[Any]) -> Iterator[dict[str, Any]]:
     """Yields the chapters, without separators and titles of parts."""
@@ -44,7 +49,7 @@ def place(source: str) -> str:
     return source.removeprefix(CHAPTERS + "/")
 
 
-def relink(text: str, source: str, pages: set[str], root: Path) -> str:
+def relink(text: str, source: str, pages: set[str], root: Path, repository: str | None) -> str:
     """Returns the text of the page `source` with links that work among the pages."""
 
     def replace(link: re.Match[str]) -> str:
@@ -56,16 +61,20 @@ def relink(text: str, source: str, pages: set[str], root: Path) -> str:
         to_top = "../" * place(source).count("/")
         if target == SUMMARY:
             return f"[{words}]({to_top}toc.html)"
-        if target not in pages and not target.startswith(RECORDINGS):
+        if target not in pages and not target.startswith(RECORDINGS) and not file.endswith(".zip"):
+            if repository:
+                return f"[{words}]({repository}/blob/HEAD/{target}{heading})"
             return f"{words} (`{target}`)"
         return f"[{words}]({to_top}{place(target)}{heading})"
 
     return LINK.sub(replace, text)
 
 
-def with_player(link: re.Match[str]) -> str:
-    title, address = map(html.escape, link.groups())
-    return f'{link[0]}<iframe class="recording" title="{title}" src="{address}"></iframe>\n\n'
+def with_player(link: re.Match[str], root: Path) -> str:
+    # The frame contains the recording, because mdBook would not adjust its address in print.html.
+    recording = (root / RECORDINGS / posixpath.basename(link[2])).read_text(encoding="utf-8")
+    title, page = (html.escape(text).replace("\n", "&#10;") for text in (link[1], recording))
+    return f'{link[0]}<iframe class="recording" title="{title}" srcdoc="{page}"></iframe>\n\n'
 
 
 def main() -> None:
@@ -74,9 +83,13 @@ def main() -> None:
         return
     context, book = json.load(sys.stdin)
     pages = {join(CHAPTERS, page["path"]): page for page in chapters(book["items"])}
+    root = Path(context["root"], "..")
+    repository = context["config"]["output"]["html"].get("git-repository-url")
     for source, page in pages.items():
-        text = relink(page["content"], source, set(pages), Path(context["root"], ".."))
-        page["content"] = RECORDING_LINK.sub(with_player, text)
+        text = PUBLISHED_TEXT.sub(r"\1" if repository else "", page["content"])
+        text = text.replace("](REPOSITORY)", f"]({repository})")
+        text = relink(text, source, set(pages), root, repository)
+        page["content"] = RECORDING_LINK.sub(lambda link: with_player(link, root), text)
         page["path"] = place(source)
     json.dump(book, sys.stdout)
 

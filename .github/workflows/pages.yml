@@ -1,11 +1,12 @@
-# Publishes the handbook, with its walkthroughs. Before the first run, choose "GitHub Actions" as
-# the source in the repository's Settings, under Pages.
+# Publishes the handbook, with its walkthroughs, and workspaces as ZIP files. Before the first run,
+# choose "GitHub Actions" as the source in the repository's Settings, under Pages.
 name: Publish the handbook
 
 on: workflow_dispatch
 
 permissions:
   contents: read
+  pages: read
 
 concurrency: pages
 
@@ -17,7 +18,11 @@ jobs:
       - uses: actions/checkout@v7
       - run: rustup toolchain install stable --no-self-update --profile minimal
       - run: cargo install --locked --debug --version '^0.5' mdbook
-      - run: mdbook build book
+      - run: |
+          site=$(gh api "repos/$GITHUB_REPOSITORY/pages" --jq .html_url)
+          .ci/pages "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" "$site"
+        env:
+          GH_TOKEN: ${{ github.token }}
       - uses: actions/upload-pages-artifact@v5
         with:
           path: target/handbook
