@@ -81,7 +81,8 @@ pub(super) fn stuck_client(outcome: &Outcome) -> &[String] {
     &[]
 }
 
-fn places(outcome: &Outcome, failure: &Failure) -> Vec<String> {
+/// Returns the lines that stand for a failure, also those outside the code under test.
+pub(crate) fn places(outcome: &Outcome, failure: &Failure) -> Vec<String> {
     let Outcome { finding, run, .. } = outcome;
     let mut places = match (finding.kind, &finding.breach) {
         // If a child process hit the `todo!`, the finding has its location.

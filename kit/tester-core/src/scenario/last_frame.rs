@@ -7,7 +7,7 @@ use super::frames::FrameRecorder;
 use super::participants::name;
 use super::player::Observer;
 use super::transcript::{AbortReason, Transcript};
-use crate::report::diagnosis::diagnose;
+use crate::report::diagnosis::{self, diagnose};
 use crate::report::outcome::Outcome;
 
 /// Does nothing if the scenario has reached its end without a warning.
@@ -60,6 +60,12 @@ fn find_stop(transcript: &Transcript, frames: &FrameRecorder, outcome: &Outcome)
         stop.headline.insert_str(0, "not written yet: ");
     }
     stop.location = places.into_iter().next();
+    // A library can panic in a thread that has no frame of the lab's code.
+    if stop.location.is_none()
+        && matches!(outcome.finding.kind, FailureKind::Panic | FailureKind::Deadlock)
+    {
+        stop.location = diagnosis::places(outcome, failure).into_iter().next();
+    }
     if let Some((party, location)) = &transcript.suspect {
         stop.parties = vec![name(*party)];
         stop.location.clone_from(location);
