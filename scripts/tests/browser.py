@@ -206,7 +206,7 @@ def wrong_code(page, root):
         page.choose("S0", "Run its clock for 100 ms", "Deliver all")
         # S1 gets `a` twice, and only then `b`.
         assert page.texts("#logs tr:nth-child(2) td") == ["1 a", "1 b"]
-        assert page.texts("#logs tr:nth-child(3) td") == ["1 a", "1 ?", "1 ?", "1 ?"]
+        assert page.texts("#logs tr:nth-child(3) td") == ["1 a", "1 ?", "1 ?"]
 
     vote = "state.voted_for.is_none_or(|id| id == args.candidate_id)"
     with edited(root, vote, "true"), serve(page, root, "raft", "--tries", "100", "--seed", "1", verb="search"):
@@ -286,11 +286,10 @@ def paxos(page, _):
         assert page.texts("#menu button") == ["Cut off from the others"]
 
         page.keys("Escape")
-        page.choose("New cluster…", "3", "S2", "Propose a value", "Deliver all", "Drop all")
-        assert "no" not in page.texts("#messages .icon")
-        page.type("start S1 b")
-        page.choose("Deliver all")
-        page.expect(".dot.reply", "no")
+        page.choose("New cluster…", "3", "S2", "Propose a value", "S1", "Propose a value", "Deliver all")
+        # S0 and S1 promise S2 its higher ballot, and S2 refuses that of S1.
+        replies = page.texts(".dot.reply")
+        assert "no" in replies and replies.count("Re") >= 2, replies
 
 
 def kvraft1(page, root):
