@@ -167,6 +167,7 @@ const ACTIONS = {
   lock: (event, lane) => begin(lane, event, keyOf(event), event.fields.text),
   unlock: (event, lane) => finish(lane, event.t, keyOf(event), "released"),
   job: showJob,
+  saved: (event) => addMark(serverLane(event.fields.peer), event, "storage", "·", `had saved ${event.fields.text}`),
   disconnect: (event) => {
     const outages = serverLane(event.fields.peer).outages;
     if (!outages.length || outages.at(-1).to !== undefined) turn(outages, event.t, { what: "cut off" });
