@@ -76,7 +76,8 @@ fn a_released_solution_gets_a_warning_and_a_zero_gets_its_reason() {
     class.edit("copied", "raft/src/raft.rs", "\n", "\r\n");
     class.edit("own", "raft/src/raft.rs", "voted_for", "vote_of_term");
     class.edit("typo", "raft/src/raft.rs", "state.voted_for", "state.voted");
-    let (folder, csv) = (class.folder(), class.folder().with_file_name("grades.csv"));
+    let folder = class.folder();
+    let csv = folder.with_file_name("grades.csv");
     let options = ["grade", "--all", folder.to_str().unwrap(), "--csv", csv.to_str().unwrap()];
     let output = lab(&[&options[..], &QUICK_ARGS].concat(), |_| {});
     assert!(output.status.success(), "{output:?}");
