@@ -155,6 +155,7 @@ impl KeyHistory<'_> {
             recovery_steps(self.run, read, 0),
             Vec::from_iter(missed),
             Vec::from_iter(other_read.and_then(|it| it.final_call)),
+            Vec::from_iter(self.last_shard_change()),
             top_transfers,
             self.changes(),
             recoveries,
@@ -240,6 +241,16 @@ impl KeyHistory<'_> {
         let call = earlier.find(|&it| self.groups.is_answered_by_deposed(it))?;
         self.transfers.remarks.insert(call, "an earlier request of the writer".to_owned());
         Some(call)
+    }
+
+    /// The last change of the key's shard on the server that has answered. For example, S3 becomes
+    /// the owner, and answers before the data arrives. A change of the key itself is always shown.
+    fn last_shard_change(&self) -> Option<usize> {
+        let KeyHistory { run, target, .. } = *self;
+        let answered_at = run[target.read].answered_at;
+        let last = target.changes(run, target.read).rfind(|&it| run[it].t <= answered_at)?;
+        let changes_key = run[last].changes.iter().any(|it| target.is_changed_by(&it.1));
+        (!changes_key).then_some(last)
     }
 
     /// The latest changes at the server that has answered, and the first one after each write.

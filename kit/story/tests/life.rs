@@ -478,6 +478,23 @@ fn a_history_has_the_change_that_lost_a_write_however_many_follow() {
 }
 
 #[test]
+fn a_new_owner_shows_how_it_got_the_shard_however_long_the_transfers_are() {
+    let mut run = TraceBuilder::new();
+    run.state(2, 100, "shards={7: Absent}");
+    // The write, a correct read and the transfers fill the report.
+    let value = Vec::from_iter((0..40).map(|n| format!("<{n}>"))).concat();
+    run.operation(0, &value, "");
+    run.operation(0, "", &value);
+    for num in 0..5 {
+        let fields = Vec::from_iter((0..20).map(|n| format!(r#""field_{n}":{num}"#))).join(",");
+        run.call(Some(0), 2, &format!(r#"Db.Offer {{"shard":7,{fields}}}"#), "true");
+    }
+    run.state(2, 101, "shards={7: Serving}");
+    run.operation(2, "", "");
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &["Absent → Serving"]);
+}
+
+#[test]
 fn a_panic_after_a_refused_write_shows_the_other_writer() {
     let mut run = TraceBuilder::new();
     for (thread, key, reply) in [(1, "k", "Ok"), (2, "j", "Ok"), (3, "k", "Err"), (4, "k", "Err")] {
