@@ -10,7 +10,7 @@ use crate::stdout_of;
 
 /// Each bundle, and the number of its events that are not about timers, living threads or the
 /// wiring of the network.
-pub(crate) const BUNDLES: [(&str, usize); 16] = [
+pub(crate) const BUNDLES: [(&str, usize); 17] = [
     ("74d687e/raft", 96),
     ("ec1a568/raft", 118),
     ("ec1a568/history", 10),
@@ -27,6 +27,7 @@ pub(crate) const BUNDLES: [(&str, usize); 16] = [
     ("a4c7f734/story", 123),
     ("0a1c48d3/twin", 27),
     ("1fee1aa3/static", 8),
+    ("95548709/values", 272),
 ];
 
 pub(crate) fn bundle_dir(bundle: &str) -> PathBuf {
@@ -87,8 +88,14 @@ fn the_timeline_has_all_files() {
 fn a_finding_round_trips() {
     let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
     let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
-    let later =
-        ["0a1c48d3/twin", "1fee1aa3/static", "d7ad1e86", "eace5ac8/writes", "eace5ac8/compared"];
+    let later = [
+        "0a1c48d3/twin",
+        "1fee1aa3/static",
+        "d7ad1e86",
+        "eace5ac8/writes",
+        "eace5ac8/compared",
+        "95548709/values",
+    ];
     for bundle in bundles.chain(later.map(String::from)) {
         let stored = read(&bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
@@ -105,6 +112,7 @@ fn a_trace_summary_round_trips() {
         ("a4c7f734/story", false),
         ("0a1c48d3/twin", false),
         ("1fee1aa3/static", false),
+        ("95548709/values", false),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();

@@ -194,8 +194,12 @@ fn only_legacy_scenarios_may_name_an_unstarted_command() {
 
 #[test]
 fn scenarios_from_earlier_releases_still_pass() {
-    for (release, name) in [("a4c7f734", "saved"), ("a4c7f734", "found"), ("5f734aa7", "partition")]
-    {
+    for (release, name) in [
+        ("a4c7f734", "saved"),
+        ("a4c7f734", "found"),
+        ("5f734aa7", "partition"),
+        ("95548709", "pause"),
+    ] {
         let sample = repo_root().join(format!("scripts/tests/releases/{release}/{name}.scenario"));
         fs::copy(sample, ROOT.join(format!("old-{name}"))).unwrap();
         check(run(&format!("play raft old-{name}"), "", ""), 0, &["passed with seed 1"]);
