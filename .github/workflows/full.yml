@@ -63,7 +63,7 @@ jobs:
   # Students use the newest Rust. When the gate passes with it, raise the version above.
   stable:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 120
     env:
       RUSTUP_TOOLCHAIN: stable
     steps:
@@ -71,3 +71,6 @@ jobs:
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
       - run: .ci/run
+      # The grader depends most on Cargo. The job `part` says why it needs this setting.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/full grader

@@ -11,11 +11,11 @@ use crate::runner::workspace::Workspace;
 use handout::git;
 
 /// The subfolders of a profile's folder, such as `target/debug`, that Cargo needs to reuse a build.
-/// Executables and incremental state are not copied, because they are large.
+/// Since Rust 1.100, `build` has everything.
 const ARTIFACT_FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
 
-/// The extensions of libraries in `deps`, and of Cargo's dependency files (`d`).
-const LIBRARY_EXTENSIONS: [&str; 4] = ["rlib", "rmeta", std::env::consts::DLL_EXTENSION, "d"];
+/// The file with the output of a build script, before and since Rust 1.100.
+const BUILD_SCRIPT_OUTPUTS: [&str; 2] = ["output", "stdout"];
 
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
 pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result<()> {
@@ -23,10 +23,9 @@ pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result
         (root_and_debug_folder(original)?, root_and_debug_folder(copy)?);
     for part in ARTIFACT_FOLDERS {
         let (from, to) = (from.join(part), to.join(part));
-        copy_artifacts(&from, &to, part == "deps").with_context(|| copy_error(&from, &to))?;
+        copy_artifacts(&from, &to, &original, &copy).with_context(|| copy_error(&from, &to))?;
     }
-    relocate_build_outputs(&to.join("build"), &original, &copy)
-        .with_context(|| copy_error(&from, &to))
+    Ok(())
 }
 
 fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
@@ -37,17 +36,13 @@ fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
 
 /// Marks what was built for the workspace at `original` as built for its copy. The build
 /// script of `printing` would otherwise make Cargo build the simulator again in each copy.
-/// `builds` is the folder with the outputs of build scripts.
-fn relocate_build_outputs(builds: &Path, original: &Path, copy: &Path) -> io::Result<()> {
+fn relocate_build_output(path: &Path, original: &Path, copy: &Path) -> io::Result<()> {
     let [old, new] = [original, copy].map(|root| format!("rerun-if-changed={}/", root.display()));
-    for entry in fs::read_dir(builds).into_iter().flatten() {
-        let path = entry?.path().join("output");
-        let text = fs::read_to_string(&path).unwrap_or_default();
-        if text.contains(&old) {
-            let modified = path.metadata()?.modified()?;
-            fs::write(&path, text.replace(&old, &new))?;
-            File::open(&path)?.set_modified(modified)?;
-        }
+    let text = fs::read_to_string(path).unwrap_or_default();
+    if text.contains(&old) {
+        let modified = path.metadata()?.modified()?;
+        fs::write(path, text.replace(&old, &new))?;
+        File::open(path)?.set_modified(modified)?;
     }
     Ok(())
 }
@@ -93,8 +88,9 @@ fn copy_with_mtime(from: &Path, to: &Path) -> io::Result<()> {
     }
 }
 
-/// Copies build artifacts recursively. Does nothing if `from` does not exist.
-fn copy_artifacts(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()> {
+/// Copies build artifacts recursively, from the workspace at `original` to that at `copy`. Does
+/// nothing if `from` does not exist.
+fn copy_artifacts(from: &Path, to: &Path, original: &Path, copy: &Path) -> io::Result<()> {
     let entries = match fs::read_dir(from) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
         entries => entries?,
@@ -103,16 +99,83 @@ fn copy_artifacts(from: &Path, to: &Path, only_libraries: bool) -> io::Result<()
     for entry in entries {
         let entry = entry?;
         let (path, to) = (entry.path(), to.join(entry.file_name()));
-        let is_library = || {
-            path.extension()
-                .and_then(OsStr::to_str)
-                .is_some_and(|end| LIBRARY_EXTENSIONS.contains(&end))
-        };
         if entry.file_type()?.is_dir() {
-            copy_artifacts(&path, &to, only_libraries)?;
-        } else if !only_libraries || is_library() {
+            copy_artifacts(&path, &to, original, copy)?;
+        } else if !is_only_for_a_program(&path) {
             copy_with_mtime(&path, &to)?;
+            if BUILD_SCRIPT_OUTPUTS.iter().any(|name| path.ends_with(name)) {
+                relocate_build_output(&to, original, copy)?;
+            }
         }
     }
     Ok(())
+}
+
+/// Returns whether a file is a test binary or a program, or has its debug information. These are
+/// large, and no other build needs them. A build script is the exception.
+fn is_only_for_a_program(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    if name.starts_with("build_script_") || name.starts_with("build-script-") {
+        return false;
+    }
+    match path.extension().and_then(OsStr::to_str) {
+        Some("exe" | "pdb") => true,
+        Some("o") => name.ends_with(".rcgu.o"),
+        Some(_) => false,
+        // The compiler writes `NAME.d` beside each binary. Cargo's own files have none.
+        None => path.with_extension("d").exists(),
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    const FILES: [(&str, &str); 4] = [
+        ("Cargo.toml", "package = { name = 'lab', edition = '2024' }\n[workspace]"),
+        ("src/lib.rs", ""),
+        ("tests/large.rs", ""),
+        // This is what the build script of `printing` does.
+        (
+            "build.rs",
+            r#"fn main() {
+                let root = std::env::var("CARGO_MANIFEST_DIR").unwrap();
+                println!("cargo::rerun-if-changed={root}/build.rs");
+            }"#,
+        ),
+    ];
+
+    #[test]
+    fn a_copy_gets_the_libraries_but_no_test_binary_in_both_layouts_of_cargo() {
+        for is_new_layout in ["false", "true"] {
+            let folder = tempfile::tempdir().unwrap();
+            let top = folder.path().canonicalize().unwrap();
+            let [original, copy] = ["original", "copy"].map(|name| top.join(name));
+            for (name, text) in FILES {
+                handout::checkout::write(&original.join(name), text.as_bytes(), false).unwrap();
+            }
+            let build = |root: &Path| {
+                let mut cargo = crate::cargo::command("test");
+                cargo.args(["--no-run", "--test=large", "--message-format=json"]).current_dir(root);
+                crate::cargo::set_target_dir(&mut cargo, &root.join("target"));
+                cargo.env("RUSTC_BOOTSTRAP", "1");
+                cargo.env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", is_new_layout);
+                crate::cargo::output(&mut cargo, true).unwrap()
+            };
+            let at = |root: &Path| Workspace {
+                target: Some(root.join("target")),
+                ..Workspace::at(root)
+            };
+            build(&original);
+            for (name, _) in FILES {
+                copy_file(&original.join(name), &copy.join(name)).unwrap();
+            }
+            copy_build_cache(&at(&original), &at(&copy)).unwrap();
+
+            let messages = build(&copy);
+            let rebuilt =
+                Vec::from_iter(messages.lines().filter(|it| it.contains(r#""fresh":false"#)));
+            assert!(matches!(rebuilt[..], [test] if test.contains("large")), "{messages}");
+        }
+    }
 }

@@ -164,7 +164,7 @@ struct Dependency {
     path: Option<PathBuf>,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize, PartialEq)]
 struct Target {
     name: String,
     kind: Vec<String>,
@@ -196,19 +196,41 @@ impl Target {
     }
 }
 
-/// The fields that dstest uses from a line of `cargo build --message-format=json`.
-#[derive(Deserialize)]
-struct Artifact {
-    package_id: Option<String>,
-    target: Option<Target>,
-    profile: Option<Profile>,
-    executable: Option<PathBuf>,
+/// A test binary or a program, from a line of `cargo build --message-format=json`.
+#[derive(Debug, Deserialize)]
+pub(crate) struct Executable {
+    package_id: String,
+    target: Target,
+    profile: Profile,
+    /// Only Cargo knows this path, because its build folders differ between versions.
+    #[serde(rename = "executable")]
+    pub(crate) path: PathBuf,
 }
 
-#[derive(Deserialize)]
+#[derive(Debug, Deserialize)]
 struct Profile {
     /// Whether the artifact is a test binary.
     test: bool,
+}
+
+impl Executable {
+    /// Makes Cargo print JSON to its standard output, and the compiler's errors as usual.
+    pub(crate) const MESSAGE_FORMAT: &str = "--message-format=json-render-diagnostics";
+
+    /// Reads Cargo's output. Skips all other lines, such as those about libraries, or those that a
+    /// macro prints while it is compiled.
+    pub(crate) fn parse_all(messages: &str) -> Vec<Self> {
+        messages.lines().flat_map(parse).collect()
+    }
+
+    pub(crate) fn is_test(&self) -> bool {
+        self.profile.test
+    }
+
+    /// Returns whether both were built from the same target, perhaps with different features.
+    pub(crate) fn has_target_of(&self, other: &Self) -> bool {
+        self.package_id == other.package_id && self.target == other.target
+    }
 }
 
 impl Metadata {
@@ -382,29 +404,26 @@ impl Workspace {
 
     /// Builds the test binaries. Returns each one with the position of its lab, and its target.
     fn build_binaries(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
-        let mut command = self.build_tests_command(labs);
-        command.arg("--message-format=json-render-diagnostics");
-        // On a terminal, let Cargo show the progress of a long build.
-        command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
-        let messages = self.output(&mut command)?;
         let mut binaries = Vec::new();
-        // A macro may print other lines while it is compiled.
-        for artifact in messages.lines().flat_map(parse) {
-            let Artifact {
-                package_id: Some(id),
-                target: Some(target),
-                profile: Some(Profile { test: true }),
-                executable: Some(binary),
-            } = artifact
-            else {
-                continue;
-            };
-            let counts = |lab: &Lab| lab.id == id && (lab.has_unit_tests || target.is_test());
-            if let Some(index) = labs.iter().position(counts) {
-                binaries.push((index, target, binary));
+        for Executable { package_id, target, profile, path } in self.executables(labs)? {
+            let counts =
+                |lab: &Lab| lab.id == package_id && (lab.has_unit_tests || target.is_test());
+            if profile.test
+                && let Some(index) = labs.iter().position(counts)
+            {
+                binaries.push((index, target, path));
             }
         }
         Ok(binaries)
+    }
+
+    /// Builds the test binaries of these labs, and the programs that their tests may start.
+    pub(crate) fn executables(&self, labs: &[Lab]) -> Result<Vec<Executable>> {
+        let mut command = self.build_tests_command(labs);
+        command.arg(Executable::MESSAGE_FORMAT);
+        // On a terminal, let Cargo show the progress of a long build.
+        command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
+        Ok(Executable::parse_all(&self.output(&mut command)?))
     }
 
     pub(crate) fn build_tests_command(&self, labs: &[Lab]) -> Command {
@@ -496,11 +515,12 @@ mod tests {
 
     #[test]
     fn cargo_messages_are_parsed() {
-        let artifact = r#"{"reason":"compiler-artifact","package_id":"raft 0.1.0",
-            "target":{"kind":["test"],"name":"raft"},"executable":"/t/raft-1"}"#;
-        let artifact: Artifact = parse(artifact).unwrap();
-        assert!(artifact.target.is_some_and(|target| target.is_test()));
-        let finished: Artifact = parse(r#"{"reason":"build-finished","success":true}"#).unwrap();
-        assert!(finished.executable.is_none());
+        let messages = r#"a macro prints
+{"package_id":"r","target":{"kind":["lib"],"name":"r"},"profile":{"test":false},"executable":null}
+{"package_id":"r","target":{"kind":["test"],"name":"r"},"profile":{"test":true},"executable":"/r-1"}
+{"reason":"build-finished","success":true}"#;
+        let [test] = &Executable::parse_all(messages)[..] else { panic!("there is one binary") };
+        assert!(test.is_test() && test.target.is_test());
+        assert_eq!(test.path, Path::new("/r-1"));
     }
 }

@@ -150,7 +150,8 @@ fn change_time(file: &Path) -> Option<SystemTime> {
 }
 
 /// Returns the `NAME-HASH.d` file of each library and binary built from these labs. Cargo keeps all
-/// outputs in `deps`, or in its newer layout each in `PACKAGE/HASH/out`.
+/// outputs in `deps`, or in its newer layout each in `PACKAGE/HASH/out`. There, the name of a
+/// program has no hash.
 fn dep_info_files(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
     let mut files = dir_entries(built);
     // The prefix and suffix of each crate's output file.
@@ -172,7 +173,7 @@ fn dep_info_files(built: &Path, labs: &[PathBuf]) -> Vec<PathBuf> {
     // `cargo check` also writes a dep-info file, but no library or binary.
     let has_output = |dep_info: &Path| {
         let unit = dep_info.file_name()?.to_str()?.strip_suffix(".d")?;
-        let (start, end) = outputs.get(unit.rsplit_once('-')?.0)?;
+        let (start, end) = outputs.get(unit.split('-').next()?)?;
         Some(dep_info.with_file_name(format!("{start}{unit}{end}")).exists())
     };
     files.retain(|file| has_output(file) == Some(true));
@@ -194,22 +195,30 @@ mod tests {
 
     #[test]
     fn only_an_edit_with_a_rebuild_of_an_executable_ends_a_batch() {
-        let worker = format!("mrworker-2{}", std::env::consts::EXE_SUFFIX);
-        for (changed, is_same_code) in [
-            ("mr/src/lib.rs mr-3.d", true),
-            ("tests-1.d mrworker-2.d", true),
-            ("mr/src/lib.rs tests-1.d", false),
-            ("mr/src/bin/mrworker.rs mrworker-2.d", false),
-        ] {
-            let folder = tempfile::tempdir().unwrap();
-            let root = folder.path();
-            let built = ["tests-1.d", "mrworker-2.d", &worker, "mr-3.d", "libmr-3.rlib"];
-            for file in built.into_iter().chain(["mr/src/lib.rs", "mr/src/bin/mrworker.rs"]) {
-                write(&root.join(file), "", 10);
+        let old_layout = ["deps/tests-1", "deps/mrworker-2", "deps/mr-3", "deps/libmr-3.rlib"];
+        let new_layout =
+            ["mr/1/out/tests-1", "mr/2/out/mrworker", "mr/3/out/mr-3", "mr/3/out/libmr-3.rlib"];
+        for layout in [old_layout, new_layout] {
+            let [tests, worker, library, rlib] = layout.map(|it| Path::new("build").join(it));
+            let [lib_rs, worker_rs] = ["mr/src/lib.rs", "mr/src/bin/mrworker.rs"].map(Path::new);
+            let [tests_d, worker_d, library_d] =
+                [&tests, &worker, &library].map(|it| it.with_extension("d"));
+            let worker = worker.with_extension(std::env::consts::EXE_EXTENSION);
+            for (changed, is_same_code) in [
+                ([lib_rs, &library_d], true),
+                ([&tests_d, &worker_d], true),
+                ([lib_rs, &tests_d], false),
+                ([worker_rs, &worker_d], false),
+            ] {
+                let folder = tempfile::tempdir().unwrap();
+                let root = folder.path();
+                for file in [lib_rs, worker_rs, &tests_d, &worker_d, &worker, &library_d, &rlib] {
+                    write(&root.join(file), "", 10);
+                }
+                let timestamps = Timestamps::read(&root.join(&tests), &[root.join("mr")]);
+                changed.iter().for_each(|file| write(&root.join(file), "", 20));
+                assert_eq!(timestamps.check().is_ok(), is_same_code, "{changed:?}");
             }
-            let timestamps = Timestamps::read(&root.join("tests-1"), &[root.join("mr")]);
-            changed.split(' ').for_each(|file| write(&root.join(file), "", 20));
-            assert_eq!(timestamps.check().is_ok(), is_same_code, "{changed}");
         }
     }
 

@@ -15,6 +15,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
+use std::io::{self, Seek};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::{Duration, SystemTime};
@@ -31,7 +32,7 @@ use crate::runner::lock::Lock;
 use crate::runner::process::Process;
 use crate::runner::sandbox::{self, Limits, OutputCapture, Sandbox};
 use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{self, Test, Workspace};
+use crate::runner::workspace::{self, Executable, Test, Workspace};
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
 use handout::{debug_lines, facades};
@@ -64,6 +65,8 @@ pub(super) struct BuildWorkspace {
     packages: Vec<workspace::Lab>,
     /// All tests of the labs that are graded.
     pub(super) tests: Vec<Test>,
+    /// For each of these labs, the binaries that our solution has built.
+    executables: BTreeMap<&'static str, Vec<Executable>>,
     /// Our solutions, as a student would hand them in.
     pub(super) solution: Submission,
     /// The compiler's sandbox.
@@ -140,6 +143,7 @@ impl BuildWorkspace {
             handout,
             packages: Vec::new(),
             tests: Vec::new(),
+            executables: BTreeMap::new(),
             sandbox: Sandbox { limits: COMPILER_LIMITS, is_low_priority: true, ..sandbox },
             toolchain_dir: PathBuf::new(),
             _lock: lock,
@@ -159,8 +163,9 @@ impl BuildWorkspace {
         }
         builder.packages = builder.workspace().labs()?;
         for lab in graded {
-            let tests = builder.workspace().tests(&builder.cargo_packages(lab));
-            let tests = tests.context("cannot build the tests")?;
+            let packages = builder.cargo_packages(lab);
+            let tests = builder.workspace().tests(&packages).context("cannot build the tests")?;
+            builder.executables.insert(lab.package, builder.workspace().executables(&packages)?);
             // The points table uses this repository's package names.
             let package = || lab.package.to_owned();
             builder.tests.extend(tests.into_iter().map(|test| Test { package: package(), ..test }));
@@ -306,9 +311,9 @@ impl BuildWorkspace {
             builds.blocks_next_build = self.tests.iter().any(points::is_hidden);
             // The tests refer to these binaries by their paths in the build workspace.
             for binary in labs.iter().flat_map(|lab| self.helper_binaries(lab)) {
-                let kept = self.path_in_copy(&builds.public, &binary);
+                let kept = self.path_in_copy(&builds.public, binary);
                 if kept.exists() {
-                    ensure_hard_link(&kept, &binary)?;
+                    ensure_hard_link(&kept, binary)?;
                     builds.blocks_next_build = true;
                 }
             }
@@ -439,6 +444,7 @@ impl BuildWorkspace {
         let cargo = self.workspace().build_tests_command(&self.cargo_packages(lab));
         let mut command = Command::new(self.toolchain_dir.join("bin/cargo"));
         command.args(cargo.get_args()).args(["--offline", "--quiet", "--color=never"]);
+        command.arg(Executable::MESSAGE_FORMAT);
         command.current_dir(self.labs_dir()).env("CARGO_HOME", cargo_home()).env("HOME", "/tmp");
         let search = std::env::var("PATH").unwrap_or_default();
         command.env("PATH", format!("{}:{search}", self.toolchain_dir.join("bin").display()));
@@ -449,8 +455,12 @@ impl BuildWorkspace {
         }));
         crate::cargo::set_target_dir(&mut command, &self.target_dir());
         let mut command = self.sandbox.wrap(&command);
-        let started = OutputCapture::attach(command.stdin(Stdio::null()))
-            .and_then(|capture| Ok((capture, Process::start(&mut command)?)));
+        let mut json = tempfile::tempfile().context("cannot create a temporary file")?;
+        let started = OutputCapture::attach(command.stdin(Stdio::null())).and_then(|capture| {
+            // The capture cuts a long output, so it gets only the compiler's errors.
+            command.stdout(json.try_clone()?);
+            Ok((capture, Process::start(&mut command)?))
+        });
         drop(command);
         let (capture, process) = started.context("cannot start Cargo")?;
         let mut excess = None;
@@ -467,7 +477,9 @@ impl BuildWorkspace {
         });
         match (excess, host_failure) {
             _ if status.success() => {
-                self.tests_of(lab).try_for_each(|test| rename_to_listed_path(&test.binary))?;
+                json.rewind()?;
+                let built = Executable::parse_all(&io::read_to_string(json)?);
+                move_to_listed_paths(&built, self.executables_of(lab))?;
                 Ok(None)
             }
             _ if stop.is_requested() => bail!("the grader has stopped the compiler"),
@@ -486,20 +498,20 @@ impl BuildWorkspace {
     /// Hard-links a lab's tests and the binaries that they start into the copy. The next build
     /// creates new files, and leaves these unchanged.
     fn link_binaries(&self, lab: &Lab, built: &Artifacts) -> Result<()> {
-        let binaries = self.tests_of(lab).map(|test| test.binary.to_path_buf());
-        let mut all = binaries.chain(self.helper_binaries(lab));
-        all.try_for_each(|binary| ensure_hard_link(&binary, &self.path_in_copy(built, &binary)))
+        for Executable { path, .. } in self.executables_of(lab) {
+            ensure_hard_link(path, &self.path_in_copy(built, path))?;
+        }
+        Ok(())
     }
 
     /// Returns the binaries that the tests of a lab start.
-    fn helper_binaries(&self, lab: &Lab) -> Vec<PathBuf> {
-        let folder = Path::new(&self.package_name(lab.package)).join("src/bin");
-        let sources = self.items.iter().filter(|item| item.path.parent() == Some(&folder));
-        let names = sources.filter_map(|item| item.path.file_stem());
-        // With Cargo's `build.target`, the folder of the profile is one level deeper.
-        let mut above_tests = self.tests.iter().flat_map(|test| test.binary.ancestors());
-        let profile = above_tests.find(|folder| folder.ends_with("debug"));
-        names.filter_map(|name| Some(profile?.join(name))).collect()
+    fn helper_binaries(&self, lab: &Lab) -> Vec<&Path> {
+        let programs = self.executables_of(lab).iter().filter(|it| !it.is_test());
+        programs.map(|program| &*program.path).collect()
+    }
+
+    fn executables_of(&self, lab: &Lab) -> &[Executable] {
+        self.executables.get(lab.package).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the folder with a copy, and where the tests must see it.
@@ -567,26 +579,19 @@ fn legacy_solved_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> 
     None
 }
 
-/// Moves a newly linked test binary to the path in the list of tests. Different features of labstd
-/// give its name a different hash.
-fn rename_to_listed_path(listed: &Path) -> Result<()> {
-    fn cargo_target_name(binary: &Path) -> Option<&str> {
-        Some(binary.file_name()?.to_str()?.rsplit_once('-')?.0)
+/// Moves newly linked binaries to the paths in the list of tests. With different features of
+/// labstd, a binary has a different hash in its name, and since Rust 1.100 in its folder too.
+fn move_to_listed_paths(built: &[Executable], listed: &[Executable]) -> Result<()> {
+    for old in listed {
+        let new = built.iter().find(|new| new.has_target_of(old));
+        let new = new.with_context(|| error_context("find", &old.path))?;
+        if new.path != old.path {
+            let moved = fs::create_dir_all(old.path.parent().expect("a file is in a folder"))
+                .and_then(|()| fs::rename(&new.path, &old.path));
+            moved.with_context(|| error_context("write", &old.path))?;
+        }
     }
-
-    if listed.exists() {
-        return Ok(());
-    }
-    let folder = listed.parent().expect("a file is in a folder");
-    let entries = fs::read_dir(folder).with_context(|| error_context("read", folder))?;
-    let newest = (entries.flatten().map(|entry| entry.path()))
-        .filter(|path| {
-            cargo_target_name(path) == cargo_target_name(listed)
-                && path.extension() == listed.extension()
-        })
-        .max_by_key(|path| path.metadata().and_then(|file| file.modified()).ok())
-        .with_context(|| error_context("find", listed))?;
-    fs::rename(newest, listed).with_context(|| error_context("write", listed))
+    Ok(())
 }
 
 fn ensure_hard_link(from: &Path, to: &Path) -> Result<()> {
@@ -619,4 +624,31 @@ fn reference_submission(kit: &Path, handout: &Handout, skeletons: &[Item]) -> Re
 fn cargo_home() -> PathBuf {
     let default = || std::env::home_dir().unwrap_or_default().join(".cargo");
     std::env::var_os("CARGO_HOME").map_or_else(default, PathBuf::from)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_with_other_features_moves_to_its_listed_path() {
+        for layout in ["deps/NAME-HASH", "build/rsm/HASH/out/NAME-HASH"] {
+            let target = tempfile::tempdir().unwrap();
+            let executable = |name: &str, hash: &str| -> Executable {
+                let path = target.path().join(layout.replace("NAME", name).replace("HASH", hash));
+                let message = serde_json::json!({
+                    "package_id": "rsm", "target": { "name": name, "kind": ["test"] },
+                    "profile": { "test": true }, "executable": path,
+                });
+                serde_json::from_value(message).unwrap()
+            };
+            let listed = [executable("rsm", "1"), executable("memory", "2")];
+            let built = [executable("memory", "3"), executable("rsm", "4")];
+            for (binary, text) in built.iter().zip(["memory", "rsm"]) {
+                handout::checkout::write(&binary.path, text.as_bytes(), true).unwrap();
+            }
+            move_to_listed_paths(&built, &listed).unwrap();
+            assert_eq!(listed.map(|it| fs::read_to_string(it.path).unwrap()), ["rsm", "memory"]);
+        }
+    }
 }
