@@ -12,6 +12,8 @@
 #![allow(non_snake_case)]
 
 #[cfg(feature = "fixtures")]
+extern crate core as raft; // Hides the crate `raft`, because a student's lab may lack it.
+#[cfg(feature = "fixtures")]
 mod broken;
 #[cfg(feature = "fixtures")]
 mod detection;

@@ -4,7 +4,6 @@
 //! This relies on two rules of method resolution: inherent methods take precedence over trait
 //! methods, and a `self` method whose bounds hold wins over a `&self` one (autoref specialization).
 
-use std::any::Any;
 use std::borrow::Borrow;
 use std::sync::Arc;
 
@@ -98,18 +97,18 @@ where
 
 /// A method that returns a server's consensus peer, such as `shown_raft`.
 #[doc(hidden)]
-pub trait HasPeer<Receiver> {
-    fn peer(self) -> Option<Arc<dyn Any + Send + Sync>>;
+pub trait HasPeer<'a, Receiver, Peer> {
+    fn peer(self) -> Option<&'a Arc<Peer>>;
 }
 
-impl<'a, F, S, Receiver: 'a, Peer: Any + Send + Sync> HasPeer<Receiver> for Method<'a, F, S>
+impl<'a, F, S, Receiver: 'a, Peer: 'a> HasPeer<'a, Receiver, Peer> for Method<'a, F, S>
 where
     F: FnOnce(&'a Receiver) -> &'a Arc<Peer>,
     Arc<S>: Borrow<Receiver>,
 {
-    fn peer(self) -> Option<Arc<dyn Any + Send + Sync>> {
+    fn peer(self) -> Option<&'a Arc<Peer>> {
         let Method(peer, server) = self;
-        Some(Arc::<Peer>::clone(peer(server.borrow())))
+        Some(peer(server.borrow()))
     }
 }
 
@@ -122,7 +121,7 @@ pub trait Ignored {
     fn show_replica(&self, _: Show<'_>) {}
 
     #[doc(hidden)]
-    fn peer(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+    fn peer(&self) -> Option<&'static Arc<()>> {
         None
     }
 }
@@ -140,4 +139,10 @@ impl If<true> {
 
 impl If<false> {
     pub fn then<T>(_: T) {}
+}
+
+/// Returns the size of what a function returns, without calling it.
+#[doc(hidden)]
+pub const fn size_of_result<Argument, Result>(_: &impl Fn(Argument) -> Result) -> usize {
+    size_of::<Result>()
 }

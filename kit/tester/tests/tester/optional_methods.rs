@@ -7,6 +7,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use tester::Node;
+use tester::clients::play::{RaftView, ReadRaft};
 
 /// Returns the description and the replica that the tester gets from a server with these methods.
 macro_rules! inspect_server {
@@ -107,7 +108,7 @@ fn view_is_read_only_if_it_has_the_expected_type() {
     }
 }
 
-/// Returns the peer that the tester gets from a server with this method, if it is a number.
+/// Returns the peer that the tester gets from a server with this method.
 macro_rules! peer_of_server {
     ($($method:item)?) => {{
         mod lab {
@@ -116,20 +117,61 @@ macro_rules! peer_of_server {
             impl Server { $($method)? }
         }
         let server = Arc::new(lab::Server(Arc::new(7)));
-        tester::optional!(shown_raft as peer, lab::Server, &server).and_then(|it| it.downcast::<u64>().ok())
+        tester::optional!(shown_raft as peer, lab::Server, &server).map(|peer| format!("{peer:?}"))
     }};
 }
 
 #[test]
 fn a_peer_is_read_only_if_it_has_the_expected_type() {
     let of_skeleton = peer_of_server! { pub(super) fn shown_raft(&self) -> &Arc<u64> { &self.0 } };
-    assert_eq!(of_skeleton, Some(Arc::new(7)));
+    assert_eq!(of_skeleton, Some("7".to_owned()));
     for other in [
         peer_of_server! {},
         peer_of_server! { fn shown_raft(&self) -> &Arc<u64> { panic!() } },
         peer_of_server! { pub(super) fn shown_raft(&self) -> &u64 { panic!() } },
         peer_of_server! { pub(super) fn shown_raft(&self) -> Arc<u64> { panic!() } },
         peer_of_server! { pub(super) fn shown_raft(&mut self, _: usize) -> &Arc<u64> { panic!() } },
+    ] {
+        assert_eq!(other, None);
+    }
+}
+
+/// Returns the term that the player reads from a server whose Raft has this method.
+macro_rules! shown_term {
+    ($($method:item)?) => {{
+        struct Raft;
+        impl Raft { $($method)? }
+        struct Server(Arc<Raft>);
+        impl Server {
+            fn services(&self) -> Vec<labrpc::Service> {
+                Vec::new()
+            }
+            fn shown_raft(&self) -> &Arc<Raft> {
+                &self.0
+            }
+        }
+        tester::node! { struct ServerNode(Server) without kill, is_leader; }
+        let read: ReadRaft = tester::read_raft!(Server);
+        read(&ServerNode(Arc::new(Server(Arc::new(Raft))))).map(|view| view.term)
+    }};
+}
+
+#[test]
+fn the_view_of_a_shown_raft_is_read_without_the_name_of_its_crate() {
+    fn in_term(term: u64) -> Option<RaftView> {
+        Some(RaftView { term, ..RaftView::default() })
+    }
+
+    assert_eq!(shown_term! { fn view(&self) -> Option<RaftView> { in_term(3) } }, Some(3));
+    assert_eq!(
+        shown_term! { fn view(self: &Arc<Self>) -> Option<RaftView> { in_term(4) } },
+        Some(4)
+    );
+    for other in [
+        shown_term! {},
+        shown_term! { fn view(&self) -> &str { panic!() } },
+        shown_term! { fn view(&self) -> Option<View> { panic!() } },
+        shown_term! { fn view(&mut self, _: usize) { panic!() } },
     ] {
         assert_eq!(other, None);
     }

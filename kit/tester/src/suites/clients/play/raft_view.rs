@@ -10,7 +10,7 @@ const MAX_INDEX: u64 = 10_000;
 pub type ReadRaft = fn(&dyn Node) -> Option<RaftView>;
 
 /// The fields of the `View` of the crate under test.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct RaftView {
     pub term: u64,
     pub voted_for: Option<usize>,
@@ -21,18 +21,38 @@ pub struct RaftView {
     pub commit_index: u64,
 }
 
-/// Returns a [`ReadRaft`] for the [`node!`](crate::node!) of a server type. The second argument is
-/// the crate with `Raft`.
+/// Returns a [`ReadRaft`] for the [`node!`](crate::node!) of a server type.
+///
+/// A lab may rename or drop its dependency `raft`, so the type of its Raft comes from `shown_raft`.
+/// As in [`optional!`](crate::optional!), `view` counts only if its result has the expected size.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! read_raft {
-    ($server:ty, $lab:ident) => {
+    ($type:ty) => {
         |node| {
-            use $crate::clients::play::RaftView;
-            let server = node.watch().pop()?.upgrade()?.downcast::<$server>().ok()?;
-            let peer = $crate::optional!(shown_raft as peer, $server, &server)?;
-            let peer = peer.downcast::<$lab::Raft>().ok()?;
-            let view = $crate::optional!(view, $lab::Raft, &peer, $lab, RaftView, RaftView)?;
+            let server = node.watch().pop()?.upgrade()?.downcast::<$type>().ok()?;
+            // `view` may take `self: &Arc<Self>` or `&self`.
+            $crate::read_raft!($type, &server, ::std::convert::identity)
+                .or_else(|| $crate::read_raft!($type, &server, ::std::sync::Arc::as_ref))
+        }
+    };
+    ($type:ty, $server:expr, $receiver:path) => {{
+        use $crate::clients::play::RaftView;
+
+        #[allow(dead_code, reason = "the method of the Raft takes precedence")]
+        trait Missing {
+            fn view(&self) -> Option<RaftView> {
+                None
+            }
+        }
+        impl<T> Missing for T {}
+
+        const HAS_VIEW: bool = size_of::<Option<Option<RaftView>>>()
+            == $crate::optional::size_of_result(&|server: &'static ::std::sync::Arc<$type>| {
+                Some($receiver($crate::optional!(shown_raft as peer, $type, server)?).view())
+            });
+        $crate::optional!(shown_raft as peer, $type, $server).and_then(|peer| {
+            let view = $crate::optional::If::<HAS_VIEW>::then($receiver(peer)).view()?;
             Some(RaftView {
                 term: view.term,
                 voted_for: view.voted_for,
@@ -42,8 +62,8 @@ macro_rules! read_raft {
                 terms: view.terms,
                 commit_index: view.commit_index,
             })
-        }
-    };
+        })
+    }};
 }
 
 impl RaftView {
