@@ -39,6 +39,24 @@ pub fn write(path: &Path, contents: &[u8], is_program: bool) -> Result<(), Strin
     })
 }
 
+/// Like [`write()`], but keeps a file that has these contents. A new modification time would make
+/// Cargo build it again.
+pub(crate) fn write_if_changed(
+    path: &Path,
+    contents: &[u8],
+    is_program: bool,
+) -> Result<(), String> {
+    // A script does not run with CRLF line endings. Other files may keep them.
+    let old = if is_program { fs::read(path).ok() } else { read(path).ok() };
+    if old.as_deref() != Some(contents) {
+        return write(path, contents, is_program);
+    }
+    if is_program {
+        set_executable(path, true).map_err(|error| failed("change", path, &error))?;
+    }
+    Ok(())
+}
+
 pub(crate) fn is_script(contents: &[u8]) -> bool {
     contents.starts_with(b"#!/")
 }

@@ -37,6 +37,7 @@
 //! | `cluster_stores` | the binaries behind `lab cluster` |
 //! | `record` | `.handout.json` |
 //! | `update`, `readme` | `--update`, and its merge of the README |
+//! | `own_packages` | the packages that a student has added to a workspace |
 //! | `harness_compat` | a harness function whose signature differs between releases |
 //! | `originals` | unmodified copies of the README and the lab manifests |
 //! | `class`, `hidden_tests` | an instructor's crates and hidden tests, and who gets them |
@@ -66,6 +67,7 @@ mod manifest_gen;
 mod options;
 pub mod originals;
 mod other_year_tests;
+mod own_packages;
 mod page_markers;
 mod readme;
 pub mod record;

@@ -12,6 +12,7 @@ use crate::edition::Edition;
 use crate::item::Item;
 use crate::lab_selection::Handout;
 use crate::originals::{README, README_ORIGINAL};
+use crate::own_packages::{self, ROOT_MANIFEST};
 use crate::{checkout, git, links};
 
 /// The name of the file.
@@ -55,6 +56,10 @@ impl Record {
         let mut kit = hash_files(folder, old, kit.into_iter().map(name).collect())?;
         // The README in the folder may have edits.
         kit.insert(README.into(), kit[Path::new(README_ORIGINAL)].clone());
+        // `Cargo.toml` may have the student's members.
+        if let Some(hash) = kit.get_mut(Path::new(ROOT_MANIFEST)) {
+            *hash = git::hash_of(folder, &own_packages::root_manifest(items).contents, hash)?;
+        }
         let is_unedited = |item: &&Item| {
             update.is_none_or(|(_, written)| {
                 written.contains(&&*item.path) || item.matches_disk(folder)
@@ -118,7 +123,7 @@ impl Record {
     /// Writes the record into a folder.
     pub fn write(&self, folder: &Path) -> Result<(), String> {
         let text = serde_json::to_string_pretty(self).expect("all keys are texts") + "\n";
-        checkout::write(&folder.join(NAME), text.as_bytes(), false)
+        checkout::write_if_changed(&folder.join(NAME), text.as_bytes(), false)
     }
 
     /// Returns the handout that this record describes.
@@ -195,15 +200,28 @@ impl Record {
     /// Returns the kit's files that were modified, except the README. Files that an interrupted
     /// update has already replaced count as unchanged, so that the user can retry.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
-        let is_new =
-            |path: &Path| new.iter().any(|item| item.path == path && item.matches_disk(folder));
         let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
-        let found = hash_files(folder, Some(self), present.collect())?;
-        let changed = found.into_iter().filter(|(path, hash)| self.kit_hashes[path] != *hash);
-        Ok(changed
-            .map(|(path, _)| path)
-            .filter(|path| !is_new(path) && path != Path::new(README))
-            .collect())
+        let mut changed = Vec::new();
+        for (path, hash) in hash_files(folder, Some(self), present.collect())? {
+            let original = &self.kit_hashes[&path];
+            let item = new.iter().find(|item| item.path == path);
+            if hash == *original
+                || path == Path::new(README)
+                || item.is_some_and(|item| item.matches_disk(folder))
+            {
+                continue;
+            }
+            if path == Path::new(ROOT_MANIFEST) {
+                let text = own_packages::root_manifest_without(folder, self, new)?;
+                if item.is_some_and(|item| item.contents == text.as_bytes())
+                    || git::has_hash(folder, text.as_bytes(), original)?
+                {
+                    continue;
+                }
+            }
+            changed.push(path);
+        }
+        Ok(changed)
     }
 }
 

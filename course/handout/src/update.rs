@@ -4,23 +4,25 @@
 //! files. Each write is atomic, and `.handout.json` is written last, so an interrupted update loses
 //! nothing and can be retried.
 //!
-//! Early releases had no labstd. Today, one line in a lab's `lib.rs` makes `std` mean labstd in all
-//! files of the lab, so old and new files must not be mixed. For example, if the student has edited
-//! an old `raft.rs`, all source files of Raft stay as they are. If the student has edited none, the
-//! update replaces them all. Old and new labs work together, because both use the types of labrt.
+//! The source files of a lab use each other, so old and new ones must not be mixed. For example, a
+//! new `server.rs` may name a field that the student has renamed in `common.rs`. So if the student
+//! has edited one file of a lab, all its source files stay. Otherwise the update replaces them all.
+//! A lab from before labstd works together with newer ones, because both use the types of labrt.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use crate::contents::{Handout, Item, LOCK};
 use crate::course::Lab;
 use crate::options::Options;
+use crate::own_packages::ROOT_MANIFEST;
 use crate::record::Record;
 use crate::{
-    debug_lines, facades, failed, git, harness_compat, item, links, readme, settings, sync,
-    walkthroughs,
+    checkout, debug_lines, facades, failed, git, harness_compat, item, links, own_packages, readme,
+    settings, sync, walkthroughs,
 };
 
 /// A workspace before its update.
@@ -37,14 +39,39 @@ struct OldWorkspace<'a> {
 struct UpdatePlan<'a> {
     to_write: Vec<&'a Item>,
     to_remove: Vec<&'a Path>,
-    /// The edited files whose skeleton has changed.
-    edited_outdated: Vec<&'a Path>,
+    /// The files that stay although their skeleton has changed.
+    outdated: Vec<&'a Path>,
+}
+
+/// `Cargo.lock` before an update. The update writes the kit's file and lets Cargo prune it, so only
+/// then does it know whether the file has changed.
+struct LockFile {
+    path: PathBuf,
+    contents: Vec<u8>,
+    modified: SystemTime,
+}
+
+impl LockFile {
+    fn read(folder: &Path) -> Option<Self> {
+        let path = folder.join(LOCK);
+        let modified = path.metadata().and_then(|file| file.modified()).ok()?;
+        Some(LockFile { contents: fs::read(&path).ok()?, path, modified })
+    }
+
+    fn restore_time_if_unchanged(&self) {
+        if fs::read(&self.path).is_ok_and(|now| now == self.contents) {
+            // After an error, the file only has a newer time.
+            let file = fs::File::options().append(true).open(&self.path);
+            let _ = file.and_then(|file| file.set_modified(self.modified));
+        }
+    }
 }
 
 /// Updates the workspace in a folder, and returns the text for the user.
 pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
+    recover_root_manifest(folder, &record)?;
     let had_walkthroughs = record.has_walkthroughs;
     record.has_walkthroughs = options.walkthroughs.unwrap_or(record.has_walkthroughs);
     let (handout, unedited) = (record.handout()?, record.unedited_files(folder)?);
@@ -69,12 +96,19 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     old.mark_migrated_labs(&handout, &items)?;
     let plan = old.plan(&handout, &items)?;
     let readme = readme::merge(folder, &old.record, &items)?;
+    let own_packages = own_packages::find(folder, &old.record, &items)?;
+    let root_manifest = own_packages::root_manifest_with(&own_packages, &items)?;
 
     // Write the merged README before the unedited copy that the next merge uses as its base. If the
     // update stopped after writing only that copy, a retry would find no new text to merge.
-    readme.item.write(folder)?;
-    let kits = items.iter().filter(|item| !item.is_students && item.path != readme.item.path);
-    kits.chain(plan.to_write.iter().copied()).try_for_each(|item| item.write(folder))?;
+    readme.item.write_if_changed(folder)?;
+    root_manifest.write_if_changed(folder)?;
+    let is_merged = |item: &Item| item.path == readme.item.path || item.path == root_manifest.path;
+    let kits = items.iter().filter(|item| !item.is_students && !is_merged(item));
+    let old_lock = LockFile::read(folder);
+    for item in kits.chain(plan.to_write.iter().copied()) {
+        item.write_if_changed(folder)?;
+    }
     let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
     let gone = old.record.kit_files().map(PathBuf::as_path).filter(is_gone);
     gone.chain(plan.to_remove.iter().copied())
@@ -83,16 +117,19 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let mut written: Vec<&Path> = plan.to_write.iter().map(|item| &*item.path).collect();
     if written.contains(&Path::new(LOCK)) {
         crate::prune_lockfile(folder);
+        old_lock.inspect(LockFile::restore_time_if_unchanged);
     }
     Record::new_or_updated(&handout, &items, folder, Some((&old.record, &written)))?
         .write(folder)?;
 
     written.retain(|path| *path != Path::new(LOCK));
     text += &format!("The tests and tools are up to date. {completed}\n");
+    let own_paths = Vec::from_iter(own_packages.iter().map(Path::new));
     for (what, paths) in [
         ("New from the kit", &written),
         ("Removed for the solution", &plan.to_remove),
-        ("Edited, so they did not get the changes of their skeletons", &plan.edited_outdated),
+        ("In an edited lab, so they did not get the changes of their skeletons", &plan.outdated),
+        ("Your own packages, which `cargo test` tests too", &own_paths),
     ] {
         let names: BTreeSet<String> = paths.iter().map(|path| links::to_slash(path)).collect();
         if !names.is_empty() {
@@ -215,15 +252,18 @@ impl OldWorkspace<'_> {
     /// Returns an error if writing the kit's files would overwrite a user's work.
     fn check_kit_files(&self, items: &[Item]) -> Result<(), String> {
         let changed = self.record.changed(self.folder, items)?;
-        if let Some(first) = changed.first() {
-            let (first, count) = (printing::escaped_name(first), changed.len());
-            let what = match count {
-                1 => format!("{first} belongs to the kit, but was changed: restore it"),
-                _ => {
-                    format!("{count} files of the kit were changed, such as {first}: restore them")
-                }
-            };
-            return Err(format!("{what}, for example with git checkout"));
+        if !changed.is_empty() {
+            let names = Vec::from_iter(changed.iter().map(printing::escaped_name)).join(", ");
+            return Err(match changed.len() {
+                1 => format!(
+                    "{names} belongs to the kit, but was changed: move it out of the workspace, \
+                     and run this again"
+                ),
+                count => format!(
+                    "{count} files of the kit were changed; move them out of the workspace, and \
+                     run this again: {names}"
+                ),
+            });
         }
         items.iter().filter(|item| !item.is_students).try_for_each(|item| self.ensure_vacant(item))
     }
@@ -265,12 +305,15 @@ impl OldWorkspace<'_> {
     /// Returns whether the student has edited or removed a file of a lab.
     fn is_started(&self, lab: &Lab, items: &[Item]) -> bool {
         let students = || items.iter().filter(|item| item.is_students);
+        let exists = |path: &Path| self.folder.join(path).exists();
         // The record may lack files that were edited before an earlier update.
-        let present = students().map(|item| &item.path).filter(|it| self.folder.join(it).exists());
+        let present = students().map(|item| &item.path).filter(|path| exists(path));
+        // It also has the files that an earlier update has removed for a solution.
+        let is_current = |path: &&PathBuf| exists(path) || students().any(|it| it.path == **path);
         // An interrupted update may have written a file.
         let is_new =
             |path| students().any(|item| item.path == path && item.matches_disk(self.folder));
-        let files = self.record.skeletons().chain(present).map(PathBuf::as_path);
+        let files = self.record.skeletons().filter(is_current).chain(present).map(PathBuf::as_path);
         let files = files.filter(|path| !item::is_student_test(path));
         let mut own = files.filter(|path| self.handout.lab_at(path) == Some(lab));
         own.any(|path| !self.unedited.contains(path) && !is_new(path))
@@ -327,6 +370,12 @@ impl OldWorkspace<'_> {
         let mut plan = UpdatePlan::default();
         let lab_of = |path: &Path| new.lab_at(path).map(|lab| lab.package);
         let is_solved_now = |lab| new.is_solved(lab) && !self.handout.is_solved(lab);
+        let mut kept_labs = Vec::new();
+        for lab in self.handout.labs.iter().filter(|lab| !is_solved_now(lab.package)) {
+            if self.record.predates_labstd(lab.package) || self.is_started(lab, items) {
+                kept_labs.push(lab.package);
+            }
+        }
         for item in items.iter().filter(|item| item.is_students && !item.matches_disk(self.folder))
         {
             let (path, lab) = (&*item.path, lab_of(&item.path));
@@ -343,10 +392,17 @@ impl OldWorkspace<'_> {
                 }
                 continue;
             }
-            // A lab from before labstd keeps its source files. If they are a provided solution, it
-            // also keeps its `Cargo.toml`: today's solution may have dropped a crate that they use.
-            let stays = |lab| self.record.predates_labstd(lab) && (is_source || new.is_solved(lab));
+            // A provided solution also keeps its `Cargo.toml`: today's solution may have dropped a
+            // crate that the old source files use.
+            let stays = |lab| kept_labs.contains(&lab) && (is_source || new.is_solved(lab));
             if lab.is_some_and(stays) {
+                let is_code = is_there && is_source;
+                if let Some(hash) = handed_out.filter(|_| is_code)
+                    && !lab.is_some_and(|lab| self.record.predates_labstd(lab))
+                    && !git::has_hash(self.folder, &item.contents, hash)?
+                {
+                    plan.outdated.push(path);
+                }
                 continue;
             }
             if is_new_lab || lab.is_some_and(is_solved_now) && (is_source || !is_there) {
@@ -354,11 +410,8 @@ impl OldWorkspace<'_> {
                 plan.to_write.push(item);
             } else if self.unedited.contains(path) {
                 plan.to_write.push(item);
-            } else if let Some(hash) = handed_out {
-                let is_code = is_there && is_source && lab.is_some();
-                if is_code && !git::has_hash(self.folder, &item.contents, hash)? {
-                    plan.edited_outdated.push(path);
-                }
+            } else if handed_out.is_some() {
+                continue;
             } else if !is_there && path == Path::new(settings::IGNORE_FILE) {
                 plan.to_write.push(item);
             } else if !is_there && lab.is_some() && self.has_skeleton_of(new, lab) {
@@ -378,6 +431,19 @@ impl OldWorkspace<'_> {
         let is_in_lab = |path: &&PathBuf| new.lab_at(path).map(|lab| lab.package) == lab;
         self.record.skeletons().filter(is_in_lab).any(|path| self.folder.join(path).exists())
     }
+}
+
+/// Restores a missing `Cargo.toml` from the history, if that has it. This file says which features
+/// the workspace has, and the user may have moved it away because it was edited.
+fn recover_root_manifest(folder: &Path, record: &Record) -> Result<(), String> {
+    let path = folder.join(ROOT_MANIFEST);
+    if path.symlink_metadata().is_err()
+        && let Some(hash) = record.hash_of_kit_file(ROOT_MANIFEST.as_ref())
+        && let Ok(contents) = git::run(folder, ["cat-file", "blob", hash], "")
+    {
+        checkout::write(&path, &contents, false)?;
+    }
+    Ok(())
 }
 
 /// Removes a file, and the folders that become empty.

@@ -5,6 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use handout::contents::Handout;
+
 use crate::support::{Workspace, repo_root};
 use crate::update::make_outdated;
 
@@ -13,6 +15,8 @@ const GIT_CONFIGS: [&str; 3] = ["pull.rebase=true", "pull.ff=only", "color.ui=ne
 
 /// A file of the kit, to which a student has added a debug line.
 const EDITED_TEST: &str = "raft/tests/raft/election.rs";
+
+const SOLUTION_ROW: &str = "the released solution; the history keeps your code";
 
 /// What a student has done before the update.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -35,7 +39,7 @@ fn handbook_commands(heading: &str, row: Option<&str>) -> Vec<String> {
             commands.extend(line.split('`').filter(|text| text.starts_with("git ")));
         }
     }
-    commands.iter().map(|command| command.replace("LAB", "raft")).collect()
+    commands.into_iter().map(str::to_owned).collect()
 }
 
 struct StudentClone(PathBuf);
@@ -52,7 +56,7 @@ impl StudentClone {
         }
         if edits == Edits::Conflicting {
             student.write("raft/src/raft.rs", "// my Raft\n");
-            student.write("raft/Cargo.toml", "# my manifest\n");
+            student.write("raft/Cargo.toml", &(course.read("raft/Cargo.toml") + "# my line\n"));
         }
         if commits {
             student.run_ok("git add --all");
@@ -120,12 +124,17 @@ impl StudentClone {
         output
     }
 
-    /// Follows the handbook. `resolve` is called if the pull has a conflict.
+    /// Follows the handbook, for a student who has begun Raft.
     fn update(&self, row: Option<&str>, resolve: impl Fn()) {
+        self.update_with_begun_lab("raft", row, resolve);
+    }
+
+    /// Follows the handbook. `resolve` is called if the pull has a conflict.
+    fn update_with_begun_lab(&self, lab: &str, row: Option<&str>, resolve: impl Fn()) {
         let is_copy = self.run("git remote get-url class").0;
         for line in handbook_commands("Pull an update", row) {
             if !line.starts_with("git pull") {
-                self.run_ok(&line);
+                self.run_ok(&line.replace("LAB", lab));
             } else if line.contains(" class ") == is_copy
                 && let (false, output) = self.run(&line)
             {
@@ -139,10 +148,10 @@ impl StudentClone {
     }
 }
 
-/// Returns the files of Raft that belong to the student.
+/// Returns the source files of Raft.
 fn raft_files(workspace: &Path) -> BTreeMap<PathBuf, String> {
     let sources = fs::read_dir(workspace.join("raft/src")).unwrap();
-    let paths = sources.map(|file| file.unwrap().path()).chain([workspace.join("raft/Cargo.toml")]);
+    let paths = sources.map(|file| file.unwrap().path());
     let file = |path: PathBuf| {
         (path.strip_prefix(workspace).unwrap().to_owned(), fs::read_to_string(&path).unwrap())
     };
@@ -160,9 +169,9 @@ fn a_student_keeps_their_code_or_takes_the_solution() {
     let mut students = Vec::new();
     for edits in [Edits::Nothing, Edits::Unrelated, Edits::Conflicting] {
         for commits in [false, true] {
-            for row in ["your own code", "the solution"] {
+            for row in [None, Some(SOLUTION_ROW)] {
                 let config = GIT_CONFIGS[students.len() % GIT_CONFIGS.len()];
-                let name = format!("{edits:?}, {commits}, {row}");
+                let name = format!("{edits:?}, {commits}, {}", row.is_some());
                 students.push((StudentClone::new(&course, &name, config, edits, commits), row));
             }
         }
@@ -173,8 +182,8 @@ fn a_student_keeps_their_code_or_takes_the_solution() {
     for (student, row) in students {
         let own = raft_files(&student.0);
         assert_ne!(own, solution);
-        student.update(Some(row), || {});
-        let expected = if row == "the solution" { &solution } else { &own };
+        student.update(row, || {});
+        let expected = if row.is_some() { &solution } else { &own };
         assert!(raft_files(&student.0) == *expected, "{}", student.0.display());
         let saved = student.run_ok("git show HEAD^:raft/src/raft.rs");
         assert_eq!(saved, own[Path::new("raft/src/raft.rs")]);
@@ -198,36 +207,47 @@ fn a_fix_of_a_released_solution_stays_out_of_a_students_own_code() {
         commit_update(&course);
         for student in [&edited, &removed] {
             let own = raft_files(&student.0);
-            student.update(Some("your own code"), || {});
+            student.update(None, || {});
             assert!(raft_files(&student.0) == own, "{}", student.0.display());
         }
     }
 }
 
 #[test]
-fn a_student_pulls_a_fix_and_resolves_conflicts() {
+fn a_pull_changes_no_source_file_of_a_begun_lab() {
+    let [begun, other] = ["mapreduce/src/worker.rs", "raft/src/raft.rs"];
+    let [unedited, provided] = ["mapreduce/src/lib.rs", "mapreduce/src/bin/mrworker.rs"];
+    let manifest = "mapreduce/Cargo.toml";
+    let course = Workspace::new("--lab mapreduce,raft");
+    let student = StudentClone::new(&course, "a", GIT_CONFIGS[2], Edits::Nothing, false);
+    student.run_ok("git sparse-checkout add mapreduce");
+    student.write(begun, &format!("// mine\n{}", course.read(begun)));
+    for file in [begun, other, unedited, provided, manifest] {
+        course.write(file, &(course.read(file) + "the new line\n"));
+    }
+    commit_update(&course);
+
+    student.update_with_begun_lab("mapreduce", None, || panic!("there is a conflict"));
+    let updated = student.run_ok("git diff --name-only HEAD^ HEAD");
+    assert_eq!(Vec::from_iter(updated.lines()), [manifest, provided, other]);
+    assert!(student.run_ok(&format!("git show HEAD:{begun}")).starts_with("// mine\n"));
+}
+
+#[test]
+fn a_student_resolves_conflicts() {
     let course = Workspace::new("--lab raft");
-    let student =
-        |name, edits, commits| StudentClone::new(&course, name, GIT_CONFIGS[2], edits, commits);
-    let unrelated = [student("a", Edits::Unrelated, false), student("b", Edits::Unrelated, true)];
-    let with_crate = student("c", Edits::Unrelated, true);
+    let student = |name| StudentClone::new(&course, name, GIT_CONFIGS[2], Edits::Unrelated, true);
+    let [with_crate, with_notes] = ["a", "b"].map(student);
     with_crate.write("Cargo.lock", "# with my crate\n");
-    let conflicting = student("d", Edits::Conflicting, true);
-    course.write("raft/src/raft.rs", "// fixed\n");
+    with_notes.write("README.md", "my notes\n");
+    course.write("README.md", "fixed\n");
     course.write("Cargo.lock", "# newer\n");
     commit_update(&course);
 
-    let mut expected = raft_files(&course.root());
-    expected.insert("raft/src/mine.rs".into(), "// my log\n".to_owned());
-    unrelated.iter().for_each(|student| student.update(None, || panic!("there is a conflict")));
     with_crate.update(Some("to end a conflict in `Cargo.lock`"), || {});
-    for student in unrelated.iter().chain([&with_crate]) {
-        assert!(raft_files(&student.0) == expected, "{}", student.0.display());
-        assert_eq!(student.run_ok("git show HEAD:Cargo.lock"), "# newer\n");
-    }
-    let edit = || conflicting.write("raft/src/raft.rs", "// both\n");
-    conflicting.update(Some("to end another conflict"), edit);
-    assert_eq!(conflicting.run_ok("git show HEAD:raft/src/raft.rs"), "// both\n");
+    assert_eq!(with_crate.run_ok("git show HEAD:Cargo.lock"), "# newer\n");
+    with_notes.update(Some("to end another conflict"), || with_notes.write("README.md", "both\n"));
+    assert_eq!(with_notes.run_ok("git show HEAD:README.md"), "both\n");
 }
 
 #[test]
@@ -261,6 +281,20 @@ fn a_copy_without_history_takes_two_updates() {
                 format!("{added}raft/src/raft.rs\n{EDITED_TEST}\n")
             );
             assert_eq!(student.run_ok("git show HEAD:raft/src/raft.rs"), "// my Raft\n");
+        }
+    }
+}
+
+/// A student who keeps their own code still gets the solution's `Cargo.toml` from a pull.
+#[test]
+fn a_solution_has_all_crates_of_its_skeleton() {
+    for lab in Handout::of_all_labs().labs {
+        let [skeleton, solution] = ["starter", "plain"].map(|kind| {
+            let path = repo_root().join(format!("course/{kind}/{}/Cargo.toml", lab.package));
+            handout::manifest::crates(&fs::read(path).unwrap())
+        });
+        for name in skeleton {
+            assert!(solution.contains(&name), "{} lacks {name}", lab.package);
         }
     }
 }

@@ -1,5 +1,9 @@
 //! Checks that `handout --update` refreshes a workspace without losing the student's work.
 
+use std::fs::File;
+use std::process::Command;
+use std::time::{Duration, UNIX_EPOCH};
+
 use handout::record::Record;
 use serde_json::{Map, Value};
 
@@ -83,6 +87,16 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
     assert_eq!(status, Some(2));
     assert!(message.starts_with("error: kit/labrt/src/lib.rs belongs to the kit"), "{message}");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), "an older text\n", "nothing was changed");
+
+    // The advice also works for the file that has the workspace's features.
+    workspace.write("Cargo.toml", &(workspace.read("Cargo.toml") + "# changed\n"));
+    let (_, message) = run_handout(&workspace.root(), "--update");
+    let (_, names) = message.split_once("out of the workspace, and run this again: ").unwrap();
+    for name in names.trim().split(", ") {
+        std::fs::remove_file(workspace.root().join(name)).unwrap();
+    }
+    workspace.update("");
+    assert_eq!(workspace.git("status --porcelain"), "");
 }
 
 /// Each sample is the record of `--year 2024 --lab raft`, with only two of the kit's files. That of
@@ -162,21 +176,72 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
 }
 
 #[test]
-fn only_unedited_skeletons_get_fixes() {
-    let workspace = Workspace::new("--lab kvraft");
-    let fixed = workspace.read("raft/src/lib.rs");
-    make_outdated(&workspace, "raft/src/lib.rs");
-    make_outdated(&workspace, "raft/src/raft.rs");
+fn only_unedited_labs_get_fixes() {
+    let workspace = Workspace::new("--lab kvraft,kvsrv --year 2024");
+    let fixed = workspace.read("kvsrv/src/lib.rs");
+    for file in ["raft/src/lib.rs", "raft/src/raft.rs", "kvraft/src/lib.rs", "kvsrv/src/lib.rs"] {
+        make_outdated(&workspace, file);
+    }
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     std::fs::remove_file(workspace.root().join("kvraft/src/server.rs")).unwrap();
     let text = workspace.update("");
-    assert_eq!(workspace.read("raft/src/lib.rs"), fixed);
-    assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
-    assert!(!workspace.has("kvraft/src/server.rs"), "the student has removed it");
-    assert!(text.contains("New from the kit: raft/src/lib.rs\n"), "{text}");
-    assert!(text.contains("their skeletons: raft/src/raft.rs\n"), "{text}");
+    assert_eq!(workspace.read("kvsrv/src/lib.rs"), fixed);
+    assert!(text.contains("New from the kit: kvsrv/src/lib.rs\n"), "{text}");
+    let kept = "their skeletons: kvraft/src/lib.rs, raft/src/lib.rs, raft/src/raft.rs\n";
+    assert!(text.contains(kept), "{text}");
     workspace.update("");
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
+    assert_eq!(workspace.read("raft/src/lib.rs"), "an older text\n");
+    assert!(!workspace.has("kvraft/src/server.rs"), "the student has removed it");
+}
+
+/// The solution of kvraft has `clerk.rs` in place of the skeleton's `client.rs`.
+#[test]
+fn a_solution_with_other_files_than_its_skeleton_gets_fixes() {
+    let workspace = Workspace::new("--lab kvraft");
+    workspace.update("--with-solution kvraft");
+    make_outdated(&workspace, "kvraft/src/server.rs");
+    assert!(workspace.update("").contains("New from the kit: kvraft/src/server.rs\n"));
+}
+
+#[test]
+fn an_update_writes_only_the_files_that_change() {
+    let workspace = Workspace::new("--lab raft");
+    make_outdated(&workspace, "kit/tester/src/lib.rs");
+    let files = workspace.git("ls-files");
+    let open = |name| File::options().append(true).open(workspace.root().join(name)).unwrap();
+    let long_ago = UNIX_EPOCH + Duration::from_secs(1_000_000);
+    files.lines().for_each(|name| open(name).set_modified(long_ago).unwrap());
+    workspace.update("");
+    let is_written = |name: &_| open(*name).metadata().unwrap().modified().unwrap() != long_ago;
+    let written = Vec::from_iter(files.lines().filter(is_written));
+    assert_eq!(written, [".handout.json", "kit/tester/src/lib.rs"]);
+}
+
+#[test]
+fn cargo_tests_the_students_own_packages_after_an_update() {
+    let workspace = Workspace::new("--lab raft");
+    let cargo = |arguments: &str| {
+        let mut cargo = Command::new(env!("CARGO"));
+        let output = cargo.args(arguments.split(' ')).current_dir(workspace.root()).output();
+        let output = output.unwrap();
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8(output.stdout).unwrap()
+    };
+    // `cargo new` adds the member to the top manifest. A path dependency needs no such line.
+    cargo("new --lib raft/util");
+    workspace.git("checkout Cargo.toml");
+    cargo("add --offline --package raft --path raft/util");
+    cargo("new --lib notes");
+    for (arguments, expected) in
+        [("", "notes raft util"), ("--lab kvraft", "kvraft notes raft util")]
+    {
+        let text = workspace.update(arguments);
+        assert!(text.contains("`cargo test` tests too: notes, raft/util\n"), "{text}");
+        let tested = cargo("tree --offline --depth 0 --edges normal");
+        let tested = tested.lines().filter_map(|line| line.split_whitespace().next());
+        assert_eq!(Vec::from_iter(tested).join(" "), expected);
+    }
 }
 
 #[test]

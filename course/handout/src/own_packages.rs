@@ -1,0 +1,111 @@
+//! Keeps the packages that a student has added to a workspace in a plain `cargo test`.
+//!
+//! The top `Cargo.toml` lists the labs as `default-members`, so Cargo would skip all other packages.
+//! An update adds the student's to that list. The record has the hash of the file without them, so
+//! the student may add and remove members too, as `cargo new` does.
+
+use std::collections::BTreeSet;
+use std::path::{Component, Path, PathBuf};
+
+use toml_edit::{Array, DocumentMut};
+
+use crate::item::Item;
+use crate::record::Record;
+use crate::{links, manifest};
+
+pub(crate) const ROOT_MANIFEST: &str = "Cargo.toml";
+
+const MEMBER_LISTS: [&str; 2] = ["members", "default-members"];
+
+/// Returns the folders of the student's packages: the further members in the top `Cargo.toml`, and
+/// the path dependencies, which Cargo makes members too.
+pub(crate) fn find(folder: &Path, record: &Record, new: &[Item]) -> Result<Vec<String>, String> {
+    let given = given_packages(record, new)?;
+    let mut root = read_manifest(folder);
+    let mut pending = Vec::from_iter(given.iter().cloned());
+    if let Some(members) = member_list(&mut root, "members") {
+        pending.extend(members.iter().filter_map(|it| it.as_str()).map(str::to_owned));
+    }
+    let mut found = BTreeSet::new();
+    while let Some(package) = pending.pop() {
+        // A member may be a pattern, such as `crates/*`.
+        let exists = package.contains('*') || folder.join(&package).join("Cargo.toml").is_file();
+        if !exists || !found.insert(package.clone()) {
+            continue;
+        }
+        for (_, source) in manifest::dependencies(&read_manifest(&folder.join(&package))) {
+            if let Some(path) = source.get("path").and_then(|path| path.as_str()) {
+                pending.extend(resolve(&package, path));
+            }
+        }
+    }
+    Ok(found.difference(&given).cloned().collect())
+}
+
+/// Returns the new top `Cargo.toml`, with these further members.
+pub(crate) fn root_manifest_with(packages: &[String], items: &[Item]) -> Result<Item, String> {
+    let item = root_manifest(items);
+    let mut root = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
+    for name in MEMBER_LISTS {
+        member_list(&mut root, name).expect("the kit writes both lists").extend(packages);
+    }
+    Ok(Item { contents: root.to_string().into_bytes(), ..item.clone() })
+}
+
+/// Returns the text of a workspace's top `Cargo.toml`, without the student's members.
+pub(crate) fn root_manifest_without(
+    folder: &Path,
+    record: &Record,
+    new: &[Item],
+) -> Result<String, String> {
+    let given = given_packages(record, new)?;
+    let mut root = read_manifest(folder);
+    for name in MEMBER_LISTS {
+        if let Some(list) = member_list(&mut root, name) {
+            list.retain(|member| member.as_str().is_some_and(|it| given.contains(it)));
+            list.fmt();
+        }
+    }
+    Ok(root.to_string())
+}
+
+pub(crate) fn root_manifest(items: &[Item]) -> &Item {
+    let item = items.iter().find(|item| item.path == Path::new(ROOT_MANIFEST));
+    item.expect("a workspace has a manifest")
+}
+
+fn member_list<'a>(root: &'a mut DocumentMut, name: &str) -> Option<&'a mut Array> {
+    root.get_mut("workspace")?.as_table_mut()?.get_mut(name)?.as_array_mut()
+}
+
+/// Cargo reports an invalid manifest itself, so it counts as empty here.
+fn read_manifest(package: &Path) -> DocumentMut {
+    manifest::read(&package.join("Cargo.toml")).unwrap_or_default()
+}
+
+/// Returns the folders of the packages that come from the kit. An interrupted update may already
+/// have written the `new` ones.
+fn given_packages(record: &Record, new: &[Item]) -> Result<BTreeSet<String>, String> {
+    let handout = record.handout()?;
+    let mut given = BTreeSet::from_iter(handout.labs.iter().map(|it| handout.edition.package(it)));
+    for file in record.kit_files().chain(new.iter().map(|item| &item.path)) {
+        if file.ends_with("Cargo.toml") {
+            given.extend(file.parent().map(links::to_slash));
+        }
+    }
+    Ok(given)
+}
+
+/// Returns the folder of a package's path dependency, if it is inside the workspace.
+fn resolve(package: &str, dependency: &str) -> Option<String> {
+    let mut folder = PathBuf::from(package);
+    for component in Path::new(dependency).components() {
+        match component {
+            Component::Normal(name) => folder.push(name),
+            Component::CurDir => {}
+            Component::ParentDir if folder.pop() => {}
+            _ => return None,
+        }
+    }
+    Some(links::to_slash(&folder))
+}
