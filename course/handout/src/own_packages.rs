@@ -24,18 +24,19 @@ pub(crate) fn find(folder: &Path, record: &Record, new: &[Item]) -> Result<Vec<S
     let mut root = read_manifest(folder);
     let mut pending = Vec::from_iter(given.iter().cloned());
     if let Some(members) = member_list(&mut root, "members") {
-        pending.extend(members.iter().filter_map(|it| it.as_str()).map(str::to_owned));
+        pending.extend(members.iter().filter_map(|it| resolve(folder, "", it.as_str()?)));
     }
     let mut found = BTreeSet::new();
     while let Some(package) = pending.pop() {
         // A member may be a pattern, such as `crates/*`.
-        let exists = package.contains('*') || folder.join(&package).join("Cargo.toml").is_file();
+        let exists =
+            package.contains(['*', '?', '[']) || folder.join(&package).join("Cargo.toml").is_file();
         if !exists || !found.insert(package.clone()) {
             continue;
         }
         for (_, source) in manifest::dependencies(&read_manifest(&folder.join(&package))) {
             if let Some(path) = source.get("path").and_then(|path| path.as_str()) {
-                pending.extend(resolve(&package, path));
+                pending.extend(resolve(folder, &package, path));
             }
         }
     }
@@ -96,10 +97,14 @@ fn given_packages(record: &Record, new: &[Item]) -> Result<BTreeSet<String>, Str
     Ok(given)
 }
 
-/// Returns the folder of a package's path dependency, if it is inside the workspace.
-fn resolve(package: &str, dependency: &str) -> Option<String> {
+/// Returns the folder that a path in a package's manifest names, if it is inside the workspace.
+fn resolve(workspace: &Path, package: &str, path: &str) -> Option<String> {
+    if Path::new(path).is_absolute() {
+        let [top, full] = [workspace, path.as_ref()].map(dunce::canonicalize);
+        return full.ok()?.strip_prefix(top.ok()?).ok().map(links::to_slash);
+    }
     let mut folder = PathBuf::from(package);
-    for component in Path::new(dependency).components() {
+    for component in Path::new(path).components() {
         match component {
             Component::Normal(name) => folder.push(name),
             Component::CurDir => {}

@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 
 use crate::contents::{Handout, Item, LOCK};
 use crate::course::Lab;
@@ -21,8 +20,8 @@ use crate::options::Options;
 use crate::own_packages::ROOT_MANIFEST;
 use crate::record::Record;
 use crate::{
-    checkout, debug_lines, facades, failed, git, harness_compat, item, links, own_packages, readme,
-    settings, sync, walkthroughs,
+    debug_lines, facades, failed, git, harness_compat, item, links, own_packages, readme, settings,
+    sync, walkthroughs,
 };
 
 /// A workspace before its update.
@@ -43,35 +42,10 @@ struct UpdatePlan<'a> {
     outdated: Vec<&'a Path>,
 }
 
-/// `Cargo.lock` before an update. The update writes the kit's file and lets Cargo prune it, so only
-/// then does it know whether the file has changed.
-struct LockFile {
-    path: PathBuf,
-    contents: Vec<u8>,
-    modified: SystemTime,
-}
-
-impl LockFile {
-    fn read(folder: &Path) -> Option<Self> {
-        let path = folder.join(LOCK);
-        let modified = path.metadata().and_then(|file| file.modified()).ok()?;
-        Some(LockFile { contents: fs::read(&path).ok()?, path, modified })
-    }
-
-    fn restore_time_if_unchanged(&self) {
-        if fs::read(&self.path).is_ok_and(|now| now == self.contents) {
-            // After an error, the file only has a newer time.
-            let file = fs::File::options().append(true).open(&self.path);
-            let _ = file.and_then(|file| file.set_modified(self.modified));
-        }
-    }
-}
-
 /// Updates the workspace in a folder, and returns the text for the user.
 pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String, String> {
     let mut record = Record::read(folder)?;
     record.recover_skeletons(folder)?;
-    recover_root_manifest(folder, &record)?;
     let had_walkthroughs = record.has_walkthroughs;
     record.has_walkthroughs = options.walkthroughs.unwrap_or(record.has_walkthroughs);
     let (handout, unedited) = (record.handout()?, record.unedited_files(folder)?);
@@ -105,8 +79,8 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     root_manifest.write_if_changed(folder)?;
     let is_merged = |item: &Item| item.path == readme.item.path || item.path == root_manifest.path;
     let kits = items.iter().filter(|item| !item.is_students && !is_merged(item));
-    let old_lock = LockFile::read(folder);
-    for item in kits.chain(plan.to_write.iter().copied()) {
+    let is_lock = |item: &&Item| item.path == Path::new(LOCK);
+    for item in kits.chain(plan.to_write.iter().copied()).filter(|item| !is_lock(item)) {
         item.write_if_changed(folder)?;
     }
     let is_gone = |path: &&Path| items.iter().all(|item| item.path != *path);
@@ -115,9 +89,8 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
         .try_for_each(|path| remove_and_prune(folder, path))?;
     let completed = settings::add_missing_settings(folder, &items)?;
     let mut written: Vec<&Path> = plan.to_write.iter().map(|item| &*item.path).collect();
-    if written.contains(&Path::new(LOCK)) {
-        crate::prune_lockfile(folder);
-        old_lock.inspect(LockFile::restore_time_if_unchanged);
+    if let Some(lock) = plan.to_write.iter().copied().find(is_lock) {
+        write_lock_file(folder, lock)?;
     }
     Record::new_or_updated(&handout, &items, folder, Some((&old.record, &written)))?
         .write(folder)?;
@@ -129,7 +102,7 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
         ("New from the kit", &written),
         ("Removed for the solution", &plan.to_remove),
         ("In an edited lab, so they did not get the changes of their skeletons", &plan.outdated),
-        ("Your own packages, which `cargo test` tests too", &own_paths),
+        ("Your packages, listed in Cargo.toml for `cargo test`", &own_paths),
     ] {
         let names: BTreeSet<String> = paths.iter().map(|path| links::to_slash(path)).collect();
         if !names.is_empty() {
@@ -252,6 +225,13 @@ impl OldWorkspace<'_> {
     /// Returns an error if writing the kit's files would overwrite a user's work.
     fn check_kit_files(&self, items: &[Item]) -> Result<(), String> {
         let changed = self.record.changed(self.folder, items)?;
+        // Without this file, the update would not know the workspace's features.
+        if changed.iter().any(|path| path == Path::new(ROOT_MANIFEST)) {
+            return Err(format!(
+                "{ROOT_MANIFEST} belongs to the kit, but was changed: undo your edits other than \
+                 further members, and repeat them after the update"
+            ));
+        }
         if !changed.is_empty() {
             let names = Vec::from_iter(changed.iter().map(printing::escaped_name)).join(", ");
             return Err(match changed.len() {
@@ -433,15 +413,18 @@ impl OldWorkspace<'_> {
     }
 }
 
-/// Restores a missing `Cargo.toml` from the history, if that has it. This file says which features
-/// the workspace has, and the user may have moved it away because it was edited.
-fn recover_root_manifest(folder: &Path, record: &Record) -> Result<(), String> {
-    let path = folder.join(ROOT_MANIFEST);
-    if path.symlink_metadata().is_err()
-        && let Some(hash) = record.hash_of_kit_file(ROOT_MANIFEST.as_ref())
-        && let Ok(contents) = git::run(folder, ["cat-file", "blob", hash], "")
-    {
-        checkout::write(&path, &contents, false)?;
+/// Writes the kit's `Cargo.lock`, and lets Cargo prune it. If the result is the old file, that
+/// keeps its modification time.
+fn write_lock_file(folder: &Path, lock: &Item) -> Result<(), String> {
+    let path = folder.join(LOCK);
+    let old = fs::read(&path).ok();
+    let modified = path.metadata().and_then(|file| file.modified());
+    lock.write(folder)?;
+    crate::prune_lockfile(folder);
+    if fs::read(&path).ok() == old {
+        // After an error, the file only has a newer time.
+        let _ =
+            modified.and_then(|it| fs::File::options().append(true).open(path)?.set_modified(it));
     }
     Ok(())
 }

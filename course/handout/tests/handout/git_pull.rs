@@ -5,8 +5,6 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use handout::contents::Handout;
-
 use crate::support::{Workspace, repo_root};
 use crate::update::make_outdated;
 
@@ -56,7 +54,7 @@ impl StudentClone {
         }
         if edits == Edits::Conflicting {
             student.write("raft/src/raft.rs", "// my Raft\n");
-            student.write("raft/Cargo.toml", &(course.read("raft/Cargo.toml") + "# my line\n"));
+            student.write("raft/Cargo.toml", "# my manifest\n");
         }
         if commits {
             student.run_ok("git add --all");
@@ -148,10 +146,10 @@ impl StudentClone {
     }
 }
 
-/// Returns the source files of Raft.
+/// Returns the files of Raft that belong to the student.
 fn raft_files(workspace: &Path) -> BTreeMap<PathBuf, String> {
     let sources = fs::read_dir(workspace.join("raft/src")).unwrap();
-    let paths = sources.map(|file| file.unwrap().path());
+    let paths = sources.map(|file| file.unwrap().path()).chain([workspace.join("raft/Cargo.toml")]);
     let file = |path: PathBuf| {
         (path.strip_prefix(workspace).unwrap().to_owned(), fs::read_to_string(&path).unwrap())
     };
@@ -214,7 +212,7 @@ fn a_fix_of_a_released_solution_stays_out_of_a_students_own_code() {
 }
 
 #[test]
-fn a_pull_changes_no_source_file_of_a_begun_lab() {
+fn a_pull_changes_no_skeleton_file_of_a_begun_lab() {
     let [begun, other] = ["mapreduce/src/worker.rs", "raft/src/raft.rs"];
     let [unedited, provided] = ["mapreduce/src/lib.rs", "mapreduce/src/bin/mrworker.rs"];
     let manifest = "mapreduce/Cargo.toml";
@@ -229,7 +227,7 @@ fn a_pull_changes_no_source_file_of_a_begun_lab() {
 
     student.update_with_begun_lab("mapreduce", None, || panic!("there is a conflict"));
     let updated = student.run_ok("git diff --name-only HEAD^ HEAD");
-    assert_eq!(Vec::from_iter(updated.lines()), [manifest, provided, other]);
+    assert_eq!(Vec::from_iter(updated.lines()), [provided, other]);
     assert!(student.run_ok(&format!("git show HEAD:{begun}")).starts_with("// mine\n"));
 }
 
@@ -281,20 +279,6 @@ fn a_copy_without_history_takes_two_updates() {
                 format!("{added}raft/src/raft.rs\n{EDITED_TEST}\n")
             );
             assert_eq!(student.run_ok("git show HEAD:raft/src/raft.rs"), "// my Raft\n");
-        }
-    }
-}
-
-/// A student who keeps their own code still gets the solution's `Cargo.toml` from a pull.
-#[test]
-fn a_solution_has_all_crates_of_its_skeleton() {
-    for lab in Handout::of_all_labs().labs {
-        let [skeleton, solution] = ["starter", "plain"].map(|kind| {
-            let path = repo_root().join(format!("course/{kind}/{}/Cargo.toml", lab.package));
-            handout::manifest::crates(&fs::read(path).unwrap())
-        });
-        for name in skeleton {
-            assert!(solution.contains(&name), "{} lacks {name}", lab.package);
         }
     }
 }

@@ -88,8 +88,7 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
     assert!(message.starts_with("error: kit/labrt/src/lib.rs belongs to the kit"), "{message}");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), "an older text\n", "nothing was changed");
 
-    // The advice also works for the file that has the workspace's features.
-    workspace.write("Cargo.toml", &(workspace.read("Cargo.toml") + "# changed\n"));
+    workspace.write("rustfmt.toml", "# changed\n");
     let (_, message) = run_handout(&workspace.root(), "--update");
     let (_, names) = message.split_once("out of the workspace, and run this again: ").unwrap();
     for name in names.trim().split(", ") {
@@ -237,7 +236,7 @@ fn cargo_tests_the_students_own_packages_after_an_update() {
         [("", "notes raft util"), ("--lab kvraft", "kvraft notes raft util")]
     {
         let text = workspace.update(arguments);
-        assert!(text.contains("`cargo test` tests too: notes, raft/util\n"), "{text}");
+        assert!(text.contains("for `cargo test`: notes, raft/util\n"), "{text}");
         let tested = cargo("tree --offline --depth 0 --edges normal");
         let tested = tested.lines().filter_map(|line| line.split_whitespace().next());
         assert_eq!(Vec::from_iter(tested).join(" "), expected);
