@@ -178,6 +178,21 @@ fn only_the_provided_tests_of_a_workspace_are_skipped() {
     }
 }
 
+#[test]
+fn the_record_of_a_workspace_is_read_as_json() {
+    for (record, count) in [
+        (r#"{"kit": {"kv\/tests\/my_tests\/a.rs": "1"}}"#, 0),
+        (r#"{"kit": {}, "skeletons": {"kv/tests/my_tests/a.rs": "1"}}"#, 1),
+        (r#"{"kit": {"kv/tests/my_tests/a.rs": "#, 1),
+        ("[]", 1),
+    ] {
+        let root = ("tests/my_tests/main.rs", "");
+        let test = ("tests/my_tests/a.rs", "use std::thread::sleep;");
+        let found = lint("", &[("../.handout.json", record), root, test]).of_machine;
+        assert_eq!(found.len(), count, "{record}");
+    }
+}
+
 const WITH_ATOMICS: &str = "labstd = { workspace = true, features = ['atomics'] }";
 
 #[test]
