@@ -2,7 +2,8 @@
 //!
 //! The codec writes no types, so bytes alone cannot be decoded for a report. But each command,
 //! snapshot and saved state passes through [`codec::encode`](crate::codec::encode), which describes
-//! it here during a replay.
+//! it here during a replay. Messages and states get these values before they become steps, so no
+//! reader of steps decodes anything.
 
 #![expect(clippy::disallowed_types, reason = "a lock of labrt would change the run")]
 

@@ -28,6 +28,7 @@
 //! | `elision` | shortens a new output in the same places as the old one |
 //! | `links` | checks the links between Markdown files |
 //! | `output` | compares the output with the text |
+//! | `quotes` | checks the code that `ARCHITECTURE.md` quotes |
 //! | `recordings` | checks and renews the recordings of `lab play` |
 //! | `shell_comments` | finds commands that cannot be pasted into zsh |
 //! | `workspace` | the workspaces in which the commands run |
@@ -37,6 +38,7 @@ mod code_blocks;
 mod elision;
 mod links;
 mod output;
+mod quotes;
 mod recordings;
 mod shell_comments;
 mod workspace;
@@ -107,6 +109,7 @@ fn run(options: &Options) -> Result<usize> {
     }
     let mut chapters = read_chapters(&root, &options.chapters)?;
     let mut wrong = links::check(&root)?;
+    wrong.extend(quotes::check(&root)?);
     wrong.extend(shell_comments::check(&root)?);
     wrong.iter().for_each(|error| printing::error_line!("{error}"));
 

@@ -5,6 +5,10 @@
 //! sends a request or reply, so no peer can observe a save that a power cut would undo. All saves
 //! that arrive during one sync share the next one (group commit).
 //!
+//! The log is our own because redb 4.1 and fjall 2.11 fsync no faster than a plain file. The two
+//! add 50 packages to a build, and ours adds only crc32fast. Also, after a flipped bit in its last
+//! commit, redb opens without that commit and without an error.
+//!
 //! # The folder
 //!
 //! | file | contents |

@@ -2,6 +2,9 @@
 //!
 //! With the `hooks` feature, `glibc.rs` replaces the C functions; this file is always compiled. No
 //! hook switches threads, because its caller may hold a real lock.
+//!
+//! Hooks are specific to an operating system, so we use them only on Linux, and only where a facade
+//! cannot help: here, and for the file operations of MapReduce.
 
 #[cfg(all(
     feature = "hooks",

@@ -1,4 +1,4 @@
-//! Parses test names. `ARCHITECTURE.md` explains their suffixes.
+//! Parses test names. `CONTRIBUTING.md` explains their suffixes.
 
 /// The last word in the names of the torture tests.
 pub const TORTURE: &str = "X";

@@ -4,6 +4,12 @@
 //! Tests use this crate through the lab's adapter, `mapreduce/tests/mapreduce/simulated_job.rs`.
 //! Only what the lab's tests export is a stable interface.
 //!
+//! labstd redirects `process::exit`, `process::id` and printing to the simulated process. This
+//! crate logs tasks, RPCs and file operations, and formats failure reports from this log. Searches
+//! and timelines also show its entries. On Linux it intercepts six glibc file functions, so labs
+//! can use the real `std::fs::File`, and four tests inject faults there. Each run needs its own
+//! working and temporary directories, so the tester runs several tests or seeds in child processes.
+//!
 //! | module | contents |
 //! |---|---|
 //! | `solution`, `plan` | the code under test, and the parameters of a job |

@@ -15,15 +15,15 @@ use handout::links::{SUMMARY, resolve};
 const STUDENT_PAGES_DIR: &str = "course/starter/workspace";
 
 #[derive(Debug, Default)]
-struct MarkdownFile {
+pub(super) struct MarkdownFile {
     /// The targets of the links, with their lines.
-    links: Vec<(usize, String)>,
+    pub(super) links: Vec<(usize, String)>,
     /// The URL fragments of the headings, such as `a-plan`.
     anchors: Vec<String>,
 }
 
 impl MarkdownFile {
-    fn new(text: &str) -> Self {
+    pub(super) fn new(text: &str) -> Self {
         let mut page = MarkdownFile::default();
         let mut heading = None;
         for (event, range) in Parser::new_ext(text, Options::ENABLE_TABLES).into_offset_iter() {

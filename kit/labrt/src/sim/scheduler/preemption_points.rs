@@ -4,6 +4,9 @@
 //! the others, so they cost no virtual time, and a countdown selects where to preempt. The seed
 //! chooses its length: some races need several switches in a row, and others need one thread to get
 //! far ahead.
+//!
+//! Points in framework code never preempt; `backtrace.rs` lists its crates. By default, tests do
+//! not preempt at atomic loads either, which often only serve logging.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
