@@ -133,7 +133,8 @@ fn failed_run_leaves_a_complete_bundle() {
             .stderr
             .contains(failure.split("backtrace of").next().expect("the text is not empty"))
     );
-    assert!(failure.contains("bundles::fails::{{closure}}"), "{failure}");
+    // Newer versions of Rust write `{closure#1}` for `{{closure}}`.
+    assert!(failure.contains("bundles::fails::{"), "{failure}");
     assert!(!failure.contains("/rustc/"), "{failure}");
     assert!(folder.read("servers.txt").contains("\nS2 alive=false connected=false incarnation=1 "));
     // Check only the last part of the name, because an optimised build omits the rest.
@@ -324,7 +325,7 @@ fn real_time_bundle_has_the_last_lines() {
     assert_failed(&output, &["the helper went wrong", "\nbundle "]);
     assert!(!output.stderr.contains("S0 was called"), "{}", output.stderr);
     assert!(folder.read("log.txt").contains(" INFO S0 was called\n"));
-    assert!(folder.read("failure.txt").contains("bundles::fails::{{closure}}"));
+    assert!(folder.read("failure.txt").contains("bundles::fails::{"));
     assert_eq!((&folder.info()["hash"], &folder.info()["clock"]), (&Value::Null, &"real".into()));
     assert!(!folder.latest().join("trace.jsonl").exists());
 }
