@@ -133,7 +133,8 @@ fn create_page_file() -> io::Result<(PathBuf, File)> {
     let (folder, process) = (std::env::temp_dir(), std::process::id());
     let mut number = 1;
     loop {
-        let path = folder.join(format!("history-{process}-{number}.html"));
+        // With a fixed width, the process id cannot change the length of a report, or its rank.
+        let path = folder.join(format!("history-{process:08x}-{number:03}.html"));
         match File::create_new(&path) {
             // This process, or an earlier one with the same id, has used the name.
             Err(error) if error.kind() == io::ErrorKind::AlreadyExists => number += 1,
