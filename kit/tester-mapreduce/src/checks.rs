@@ -22,7 +22,7 @@ const PROCESS_TIMEOUT: Duration = Duration::from_secs(45);
 pub const WITH_FAULTS: Duration = Duration::from_secs(180);
 
 /// When the time limit of a job begins, for reports.
-const JOB_START: &str = "the start of the job";
+pub(crate) const JOB_START: &str = "the start of the job";
 
 /// The check that has failed. A report cites only rules that can explain it.
 #[derive(Clone, Debug, PartialEq)]
@@ -205,7 +205,13 @@ impl Job<'_> {
         }
     }
 
-    fn poll_once(&mut self, begin: Instant, limit: Duration, waiting: &str, since: &str) {
+    pub(crate) fn poll_once(
+        &mut self,
+        begin: Instant,
+        limit: Duration,
+        waiting: &str,
+        since: &str,
+    ) {
         if begin.elapsed() > limit {
             if !self.coordinator.has_ended() {
                 self.check_early_failures(None);

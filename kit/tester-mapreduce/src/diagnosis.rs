@@ -21,6 +21,7 @@ use crate::tasks::{Task, Tasks};
 pub(crate) struct Diagnosis {
     /// The index of the step that reveals it.
     pub(crate) step: usize,
+    /// Unless a rule is certainly broken, the first line is the verdict, which tools quote alone.
     pub(crate) text: String,
     /// The handbook's rule that forbids it, if any.
     pub(crate) rule: Option<Rule>,
@@ -85,7 +86,7 @@ impl Tasks<'_> {
         match self.find_early_report().filter(|_| first.rule.is_none()) {
             Some(cause) => Some(Diagnosis {
                 step: first.step,
-                text: format!("{};\n{}", cause.text, first.text),
+                text: format!("{}\n{}", cause.text, first.text),
                 ..cause
             }),
             None => Some(first),
@@ -136,6 +137,10 @@ impl Tasks<'_> {
         let start = self.journal.last(step, is_call).unwrap_or(0);
         let end = self.journal.next(step, is_call).unwrap_or(self.steps.len());
         (start..end).filter(|&index| self.steps[index].who == who).collect()
+    }
+
+    fn has_earlier_job(&self) -> bool {
+        self.steps.iter().any(|step| step.who == Who::EarlierJob)
     }
 
     /// Finds a call from the previous job that changed the coordinator's state before `step`.

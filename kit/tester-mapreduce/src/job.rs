@@ -107,6 +107,7 @@ impl<'a> Job<'a> {
             files: FileState::new(),
             marked_files: Shared::default(),
             stalls: Shared::default(),
+            next_job: Shared::default(),
         });
         let (coordinator, process) = Program::new(&machine, Who::Coordinator);
         process.host(site.number);

@@ -17,6 +17,7 @@
 //! | `connection`, `file_ops`, `recording_app`, `env` | their calls, file operations and application, with faults |
 //! | `checks`, `outputs`, `reference` | the verdict |
 //! | `races`, `publishing`, `concurrent_attempts`, `short_job` | systematic fault injection: stalls of the coordinator, and crashes and stalls of a writer |
+//! | `earlier_job` | workers of a killed job that resume during the next one |
 //! | `journal` | the events of a job; each is also a step of the run's trace |
 //! | `tasks`, `diagnosis`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
 
@@ -27,6 +28,8 @@ mod connection;
 #[doc(hidden)]
 pub mod deprecated;
 mod diagnosis;
+#[doc(hidden)]
+pub mod earlier_job;
 #[doc(hidden)]
 pub mod env;
 mod file_ops;

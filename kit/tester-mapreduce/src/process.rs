@@ -14,7 +14,7 @@ use tester::programs::Shared;
 use crate::Coordinator;
 use crate::env::Faults;
 use crate::file_ops::{FileState, Trap, Written};
-use crate::journal::{Ending, Journal, What, Who};
+use crate::journal::{Ending, Journal, Verb, What, Who};
 use crate::outputs::Outputs;
 use crate::plan::FileMode;
 use crate::publishing::MarkedFiles;
@@ -46,6 +46,8 @@ pub struct Machine {
     pub(crate) files: FileState,
     pub(crate) marked_files: Shared<Option<MarkedFiles>>,
     pub(crate) stalls: Shared<Option<Arc<StallInjector>>>,
+    /// The job that runs in the folder after the test has killed this one's coordinator.
+    pub(crate) next_job: Shared<Option<Arc<Machine>>>,
 }
 
 impl Machine {
@@ -108,11 +110,19 @@ impl Program {
         (thread::program()? as Arc<dyn Any + Send + Sync>).downcast().ok()
     }
 
-    /// Adds a step to the journal, unless the process has ended.
+    /// Adds a step to the journal, unless the process has ended. Once the next job runs in the
+    /// folder, a change of a file goes to that job's journal.
     pub fn note(&self, what: What) {
-        if !self.has_ended() {
-            self.machine.journal.with(|journal| journal.add(self.who, what));
+        if self.has_ended() {
+            return;
         }
+        let (machine, who) = match (&what, self.machine.next_job.get()) {
+            (What::File(verb, _), Some(next)) if !matches!(verb, Verb::Reads(_) | Verb::Misses) => {
+                (next, Who::EarlierJob)
+            }
+            _ => (Arc::clone(&self.machine), self.who),
+        };
+        machine.journal.with(|journal| journal.add(who, what));
     }
 
     /// Records a fault that the test injects.

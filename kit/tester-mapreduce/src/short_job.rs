@@ -1,6 +1,8 @@
 //! A minimal word-count job, with a hook that lets a test delay each task attempt.
 
 use std::fs;
+use std::ops::RangeInclusive;
+use std::path::Path;
 use std::sync::Arc;
 
 use mrapps::{App, Env, Sink, Values, ihash};
@@ -50,11 +52,28 @@ impl App for WordCount {
 /// Prepares a job with this many tasks per phase. Each reduce task has one key.
 pub(crate) fn short_job(tasks: usize, workers: usize, hook: AttemptHook) -> (TempDir, Plan) {
     let folder = labrt::outside(tempfile::tempdir).expect("a folder");
-    let key = |task| ('a'..='z').map(String::from).find(|key| ihash(key) as usize % tasks == task);
-    let text = Vec::from_iter((0..tasks).filter_map(key)).join(" ");
-    let inputs = Vec::from_iter((0..tasks).map(|number| format!("in-{number}.txt")));
-    for input in &inputs {
-        fs::write(folder.path().join(input), &text).expect("there is room");
-    }
+    let inputs = write_inputs(folder.path(), "in", 'a'..='z', tasks);
     (folder, Plan::new(Arc::new(WordCount(hook)), inputs, tasks, workers))
+}
+
+/// Prepares a second job in the folder of a short job. It has other inputs and other keys.
+pub(crate) fn other_job(folder: &Path, tasks: usize, workers: usize, hook: AttemptHook) -> Plan {
+    let inputs = write_inputs(folder, "old", 'A'..='Z', tasks);
+    Plan::new(Arc::new(WordCount(hook)), inputs, tasks, workers)
+}
+
+/// Writes one input for each map task, with one of `keys` for each reduce task. Returns the names.
+fn write_inputs(
+    folder: &Path,
+    prefix: &str,
+    keys: RangeInclusive<char>,
+    tasks: usize,
+) -> Vec<String> {
+    let key = |task| keys.clone().map(String::from).find(|key| ihash(key) as usize % tasks == task);
+    let text = Vec::from_iter((0..tasks).filter_map(key)).join(" ");
+    let inputs = Vec::from_iter((0..tasks).map(|number| format!("{prefix}-{number}.txt")));
+    for input in &inputs {
+        fs::write(folder.join(input), &text).expect("there is room");
+    }
+    inputs
 }

@@ -31,6 +31,9 @@ impl Tasks<'_> {
 
     /// Finds a call of Reduce whose key or values differ from what Map emitted.
     pub(super) fn find_bad_reduce_call(&self) -> Option<Diagnosis> {
+        // Unless the journal has the files, unknown pairs are the only sign of an earlier job's.
+        let may_be_old = !self.are_files_known && self.has_earlier_job();
+        let suspect = if may_be_old { rule::EARLIER_JOB } else { rule::ANY_STRINGS };
         for (index, step) in self.steps.iter().enumerate().filter(|_| self.are_values_known) {
             let What::Reduces(key, values) = &step.what else { continue };
             let called = |rest| {
@@ -39,18 +42,18 @@ impl Tasks<'_> {
             let Some(emitted) = self.map_output.get(&**key) else {
                 let similar = quoted(closest_by_prefix(self.map_output.keys().copied(), key)?);
                 return Some(
-                    called(format!(",\nwhich Map has not emitted; it has emitted {similar}"))
-                        .rule(rule::ANY_STRINGS)
+                    called(format!(", which Map has not emitted\nMap has emitted {similar}"))
+                        .rule(suspect)
                         .hint_only(),
                 );
             };
             if let Some(value) = values.iter().find(|value| !emitted.contains(&value.as_str())) {
                 let similar = quoted(closest_by_prefix(emitted.iter().copied(), value)?);
                 let rest = format!(
-                    " with the value {},\nwhich Map has not emitted for it; it has emitted {similar}",
+                    " with the value {}, which Map has not emitted for it\nMap has emitted {similar}",
                     quoted(value)
                 );
-                return Some(called(rest).rule(rule::ANY_STRINGS).hint_only());
+                return Some(called(rest).rule(suspect).hint_only());
             }
             if values.len() != emitted.len() {
                 let count = counted(values.len(), "value");
@@ -63,7 +66,7 @@ impl Tasks<'_> {
 
     fn explain_value_count(&self, error: Diagnosis, key: &str) -> Diagnosis {
         let steps = self.steps_between_rpcs(self.steps[error.step].who, error.step);
-        let with = |more: String| Diagnosis::new(error.step, format!("{};\n{more}", error.text));
+        let with = |more: String| Diagnosis::new(error.step, format!("{}\n{more}", error.text));
         let task = Task::Reduce(self.partition(key));
         let mut calls = 0;
         for step in &steps {
@@ -95,7 +98,7 @@ impl Tasks<'_> {
             };
             let steps = self.steps_between_rpcs(attempt.worker, attempt.start);
             let text = format!(
-                "had finished {} without a call of Reduce for {},\nwhich is key {} of its {} in sorted order; {}",
+                "had finished {} without a call of Reduce for {}, which is key {} of its {} in sorted order\n{}",
                 self.name(attempt.task),
                 quoted(keys[index]),
                 index + 1,

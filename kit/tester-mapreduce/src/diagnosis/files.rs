@@ -20,8 +20,10 @@ impl Tasks<'_> {
         format!("at {:.3}, {}{} {verb} {}", step.at, step.who, step.in_line(), file.name)
     }
 
-    /// Adds the step that broke a rule to a diagnosis.
+    /// Adds the step that broke a rule to a diagnosis. Any step of an earlier job breaks rule 9.
     fn blame(&self, error: Diagnosis, blamed_step: usize, rule: Rule) -> Diagnosis {
+        let is_old = self.steps[blamed_step].who == Who::EarlierJob;
+        let rule = if is_old { rule::EARLIER_JOB } else { rule };
         let text = format!("{}:\n{}", error.text, self.describe_op(blamed_step));
         let task = error.task.or(self.task_at(self.steps[blamed_step].who, blamed_step));
         Diagnosis { text, task, blamed_step: Some(blamed_step), ..error.rule(rule) }
@@ -68,9 +70,16 @@ impl Tasks<'_> {
     ) -> Option<Diagnosis> {
         let read =
             |rest: &str| self.actor_error(step, &format!("read {name} ({bytes} bytes){rest}"));
+        if let Some(change) = self.find_change_by_earlier_job(step) {
+            return Some(self.blame(
+                read(", a file of the earlier job"),
+                change,
+                rule::EARLIER_JOB,
+            ));
+        }
         let Some(first) = opens.first() else {
-            let has_earlier_job = self.steps.iter().any(|step| step.who == Who::EarlierJob);
-            return has_earlier_job
+            return self
+                .has_earlier_job()
                 .then(|| read(", which this job had not written").rule(rule::EARLIER_JOB));
         };
         for opening in opens {
@@ -100,6 +109,18 @@ impl Tasks<'_> {
             }
         }
         None
+    }
+
+    /// Returns the earlier job's last change of the file that a step reads, unless this job has
+    /// created the file again since then.
+    fn find_change_by_earlier_job(&self, read: usize) -> Option<usize> {
+        let inode = self.steps[read].file()?.1.inode;
+        let last = self.journal.last(read, |step| {
+            let Some((verb, file)) = step.file() else { return false };
+            let is_old_change = step.who == Who::EarlierJob && step.changed().is_some();
+            file.inode == inode && (is_old_change || *verb == Verb::Creates)
+        })?;
+        (self.steps[last].who == Who::EarlierJob).then_some(last)
     }
 
     /// Returns whether the process that opened a file at step `opening` writes it after `after`.

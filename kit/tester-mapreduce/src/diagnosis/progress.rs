@@ -39,7 +39,7 @@ impl Tasks<'_> {
         let text = format!("{}, but {name} {state}:\n{progress}", error.text);
         let hint = (!is_proven).then(|| format!("{EMPTY_INPUT_HINT}, or {}", rule.hint()));
         match self.find_stale_call(error.step) {
-            Some(first) => Diagnosis { text: format!("{};\n{text}", first.text), ..first },
+            Some(first) => Diagnosis { text: format!("{}\n{text}", first.text), ..first },
             None => Diagnosis { text, hint, ..error.rule(rule).task(task) },
         }
     }

@@ -11,6 +11,7 @@ use crate::tasks::Tasks;
 /// A run lists, for the seconds 1, 2 and so on, a process and its events (see [`Run::add`]). It
 /// omits events that do not matter, such as most requests for tasks. `c` is the coordinator, and
 /// `old` is a worker of the earlier job. `MAP` and `REDUCE` are the events of correct code.
+/// In the text, `/` is a line break that follows no punctuation.
 const ROWS: &str = r#"
 > Lines: 1 begin task-0 5 => no rule:
   at 1.000, worker 1 called Map with the name "task-0", which is not that of an input
@@ -18,23 +19,28 @@ const ROWS: &str = r#"
   at 1.000, worker 1 called Map with the name "./in.txt", and not "in.txt"
 > Lines: 1 begin in.txt 4 => no rule: at 1.000, worker 1 called Map with 4 of the 5 bytes of in.txt
 > Lines: 1 MAP; 2 reduce a: 1 1 => perhaps rule 10.2: at 2.000, worker 2 called Reduce for the key
-  "a:", which Map has not emitted; it has emitted "a"
+  "a:", which Map has not emitted / Map has emitted "a"
 > Lines: 1 MAP; 2 reduce a 1] 1 => perhaps rule 10.2: at 2.000, worker 2 called Reduce for the key
-  "a" with the value "1]", which Map has not emitted for it; it has emitted "1"
+  "a" with the value "1]", which Map has not emitted for it / Map has emitted "1"
 > Lines: 1 map a a b, Finish; 2 reduce a 1, reduce b 1 => perhaps rule 1.1:
-  at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2;
+  at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2 /
   it also reduced "b", but `ihash` gives these keys the tasks 0 and 1
 > Lines: 1 MAP; 2 reduce a 1, reduce a 1 => no rule: at 2.000, worker 2 called Reduce for the key
-  "a" with 1 value, but Map has emitted 2; it called Reduce 2 times for this key
+  "a" with 1 value, but Map has emitted 2 / it called Reduce 2 times for this key
 > Lines: 1 MAP; 2 read mr-0-0, miss mr-1-0, reduce a 1 => no rule:
-  at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2;
+  at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2 /
   the job has 1 map task, and this worker tried to read 2 files: mr-0-0, mr-1-0 (not found)
 > Lines: 1 map a c, Finish; 2 reduce a 1, Finish => no rule:
   at 2.000, worker 2 had finished reduce 0 without a call of Reduce for "c",
-  which is key 2 of its 2 in sorted order; the tests cannot see here which files it read
+  which is key 2 of its 2 in sorted order / the tests cannot see here which files it read
 
 > Lines: old Finish; 1 map a a, Finish; 2 read mr-0-0 => rule 9.2:
   at 3.000, worker 2 read mr-0-0 (4 bytes), which this job had not written
+> Lines: 1 MAP, save tmp; old rename tmp mr-0-0; 2 read mr-0-0 => rule 9.2:
+  at 3.000, worker 2 read mr-0-0 (4 bytes), a file of the earlier job:
+  at 2.000, a worker of the earlier job renamed tmp to mr-0-0
+> Panic: 1 MAP; old remove mr-0-0; 2 miss mr-0-0, panic => rule 9.2:
+  at 3.000, worker 2 did not find mr-0-0: at 2.000, a worker of the earlier job removed mr-0-0
 > Panic: 1 MAP; 2 map a a, create mr-0-0, write mr-0-0; 3 read mr-0-0, panic => rule 6.1:
   at 3.000, worker 3 read mr-0-0 (4 bytes) while it was incomplete; its writer was still at work:
   at 2.000, worker 2 created mr-0-0
@@ -57,7 +63,7 @@ const ROWS: &str = r#"
   which no process had made yet; the most similar file is mr-0-0
 > Lines: 1 map a a, save tmp, Finish; 2 save mr-out-0, Finish; 1 rename tmp mr-0-0; c done =>
   perhaps rule 2.1: at 1.000, worker 1 reported map in.txt before its files were ready:
-  at 3.000, worker 1 renamed tmp to mr-0-0; at 4.000, `done` returned true and mr-out-0 existed,
+  at 3.000, worker 1 renamed tmp to mr-0-0 / at 4.000, `done` returned true and mr-out-0 existed,
   but no attempt had called Reduce and reported: no worker had called Reduce for it
 > Changed: 1 MAP; 2 REDUCE, save mr-out-0, Finish; 3 REDUCE, save mr-out-0, rewrote mr-out-0 =>
   rule 6.1: worker 3 rewrote mr-out-0 in place, after another attempt had finished it:
@@ -75,7 +81,7 @@ const ROWS: &str = r#"
 > Panic: old Finish?; c panic => perhaps rule 9.2:
   at 2.000, the coordinator panicked while it handled a call of the earlier job
 > Missing: 1 MAP; old Finish!; c done => perhaps rule 9.2:
-  at 2.000, a call of the earlier job changed the coordinator's state; at 3.000, `done` returned
+  at 2.000, a call of the earlier job changed the coordinator's state / at 3.000, `done` returned
   true, but reduce 0 had no reported call of Reduce: no worker had called Reduce for it
 > Missing: 1 MAP; c exit 0 => an attempt may have found no pairs in its files, or perhaps rule 11.1:
   at 2.000, the coordinator ended, but reduce 0 had no reported call of Reduce:
@@ -223,6 +229,9 @@ fn diagnose(check: &str, journal: &Journal) -> Option<String> {
     // A run without file operations stands for a platform that cannot watch them.
     tasks.are_files_known = journal.steps.iter().any(|step| step.file().is_some());
     let error = tasks.diagnose(check.as_ref())?;
+    let first_line = error.text.lines().next()?;
+    let is_verdict = error.rule.is_none() || error.hint.is_some();
+    assert!(!(is_verdict && first_line.ends_with([',', ';'])), "unfinished: {first_line}");
     let verdict = match error.rule {
         None => error.hint.unwrap_or_else(|| "no rule".to_owned()),
         Some(rule) => {
@@ -232,7 +241,8 @@ fn diagnose(check: &str, journal: &Journal) -> Option<String> {
             hint.unwrap_or(name)
         }
     };
-    Some(format!("{verdict}: {}", error.text.replace('\n', " ")))
+    let text = error.text.replace(":\n", ": ").replace(";\n", "; ").replace(",\n", ", ");
+    Some(format!("{verdict}: {}", text.replace('\n', " / ")))
 }
 
 #[test]
