@@ -52,7 +52,11 @@ pub(crate) fn build(
     }
     lines.extend(view.format_stalls(machine.stalls.with(|stalls| stalls.is_some())));
     lines.extend(view.format_attempts());
-    lines.extend(view.format_steps());
+    // If an earlier job has changed a file, this job's calls explain nothing.
+    let blamed = error.as_ref().and_then(|error| error.blamed_step);
+    if blamed.is_none_or(|step| journal.steps[step].who != Who::EarlierJob) {
+        lines.extend(view.format_steps());
+    }
     if view.is_hang || check.is_none() && error.is_none() {
         lines.extend(view.format_state());
     }
@@ -90,7 +94,7 @@ pub(crate) fn build(
             report.rule = Some(rule.name());
             report.sentence = rule.1;
         }
-        report.place = error.blamed_step.and_then(|step| journal.steps[step].line());
+        report.place = blamed.and_then(|step| journal.steps[step].line());
         report.fact = error.text.lines().map(short).collect();
         // The text of an `expect`, such as "the file is complete", would read as another fact.
         if let Some(panic) = journal.panic().filter(|_| check.is_none()) {
@@ -359,21 +363,46 @@ impl<'a> ReportView<'a> {
         Some(format!("the coordinator: {}", without_middle(&shorten(&plain(state)), STATE_CHARS)))
     }
 
-    /// Returns the last distinct lines printed by the coordinator and the relevant workers.
+    /// Formats the last lines that the coordinator and the workers have printed.
     fn printed_lines(&self) -> Vec<String> {
-        let mut seen = BTreeSet::new();
+        let mut of_workers = self.last_prints(|who| who != Who::Coordinator);
+        // In a hang, any worker may have printed why it cannot run its task.
+        let of_actors =
+            self.last_prints(|who| who != Who::Coordinator && self.actors.contains(&who));
+        if !self.is_hang && !of_actors.is_empty() {
+            of_workers = of_actors;
+        }
+        // A coordinator that prints each call must not displace a worker's error message.
+        let mut shown = self.last_prints(|who| who == Who::Coordinator);
+        shown.truncate(SHOWN_LINES - of_workers.len().min(SHOWN_LINES / 2));
+        shown.extend(of_workers);
+        shown.truncate(SHOWN_LINES);
+        shown.sort_unstable();
         let mut lines = Vec::new();
-        for Step { at, who, what, .. } in self.steps.iter().rev() {
-            if let What::Prints(line) = what
-                && (*who == Who::Coordinator || self.actors.contains(who))
-                && lines.len() < SHOWN_LINES
-                && seen.insert(line)
-            {
-                let line = without_middle(&plain(line), LINE_CHARS);
-                lines.insert(0, format!("  {at:.3} {who}: {line}"));
-            }
+        for (index, line) in shown {
+            let Step { at, who, .. } = &self.tasks.steps[index];
+            lines.push(format!("  {at:.3} {who}: {}", without_middle(&plain(line), LINE_CHARS)));
         }
         with_title("the last printed lines (--nocapture shows all):", lines)
+    }
+
+    /// Returns the distinct lines that some processes have printed, each with its step, the latest
+    /// first. The list ends at the error, but it also has the lines that the failing process prints
+    /// directly afterwards, such as "no such file".
+    fn last_prints(&self, is_wanted: impl Fn(Who) -> bool) -> Vec<(usize, &'a str)> {
+        let last_actor = self.steps.last().map(|step| step.who);
+        let mut prints = Vec::new();
+        for (index, step) in self.tasks.steps.iter().enumerate() {
+            let is_later = index >= self.steps.len();
+            match &step.what {
+                _ if is_later && Some(step.who) != last_actor => {}
+                What::Prints(line) if is_wanted(step.who) => prints.push((index, line.as_str())),
+                _ if is_later => break,
+                _ => {}
+            }
+        }
+        let mut seen = BTreeSet::new();
+        prints.into_iter().rev().filter(|(_, line)| seen.insert(*line)).collect()
     }
 
     /// Describes which outputs exist, what `done` returned, and how each process ended.

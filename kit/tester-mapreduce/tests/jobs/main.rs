@@ -4,10 +4,10 @@ mod solution;
 
 use std::fs;
 
-use solution::{EARLY_UNLOCK_VAR, PUBLISH_VAR, SOLUTION};
+use solution::{EARLY_UNLOCK_VAR, ON_ERROR_VAR, PUBLISH_VAR, SOLUTION};
 use tester::{ChildTest, RunOptions, programs};
 use tester_mapreduce::races::{self, Rival};
-use tester_mapreduce::{ARE_WATCHED, publishing};
+use tester_mapreduce::{ARE_WATCHED, earlier_job, publishing};
 
 fn child(method: &str, intercepts: bool) -> ChildTest {
     let seed = RunOptions::from_env().config.seed.to_string();
@@ -76,6 +76,33 @@ fn a_race_between_the_first_requests_fails() {
     assert!(correct.passed(), "{}", correct.stderr);
     let Some(wrong) = child("rename", true).env(EARLY_UNLOCK_VAR, "1").run(test) else { return };
     wrong.assert_contains(&["two workers got one task at once", "rule 4 is broken"]);
+}
+
+#[test]
+fn a_report_has_the_error_that_a_worker_prints_before_reduce() {
+    for action in ["continue", "panic"] {
+        let test =
+            || programs::test("Test: printing", |ctx| publishing::find_rewrites(ctx, SOLUTION));
+        let Some(output) = child("rename", true).env(ON_ERROR_VAR, action).run(test) else {
+            return;
+        };
+        output.assert_contains(&[": cannot read: entity not found", "coordinator: a request at"]);
+    }
+}
+
+#[test]
+fn jobs_that_share_their_file_names_fail() {
+    for intercepts in [ARE_WATCHED, false] {
+        let test = || {
+            programs::test("Test: two jobs", |ctx| earlier_job::resume_old_workers(ctx, SOLUTION));
+        };
+        let Some(output) = child("rename", intercepts).run(test) else { return };
+        if intercepts {
+            output.assert_contains(&["rule 9 is broken", "a worker of the earlier job"]);
+        } else {
+            output.assert_contains(&["the output is wrong", "hint: rule 9 may be broken"]);
+        }
+    }
 }
 
 #[test]

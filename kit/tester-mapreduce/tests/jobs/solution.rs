@@ -18,6 +18,10 @@ pub(crate) const PUBLISH_VAR: &str = "WAY_TO_PUBLISH";
 /// With this variable, the coordinator releases its lock before it marks a task as assigned.
 pub(crate) const EARLY_UNLOCK_VAR: &str = "UNLOCKS_TOO_EARLY";
 
+/// With this variable, the coordinator prints each request, and a reduce task prints an error. The
+/// worker then asks for the next task (`continue`), or fails (`panic`).
+pub(crate) const ON_ERROR_VAR: &str = "AFTER_PRINTING_AN_ERROR";
+
 pub(crate) const SOLUTION: Solution = Solution { make, work };
 
 fn publish(method: &str, name: &str, text: &str) -> io::Result<()> {
@@ -64,26 +68,30 @@ fn publish(method: &str, name: &str, text: &str) -> io::Result<()> {
 labrpc::service! {
     /// Both phases have the same number of tasks. The map tasks come first.
     pub(crate) service Tasks {
-        /// Returns a task, and the number of tasks in a phase.
-        fn next(()) -> Option<(usize, usize)>;
+        /// Returns a task, and the inputs of the job.
+        fn next(()) -> Option<(usize, Vec<String>)>;
         /// Reports a task.
         fn finish(usize) -> ();
     }
 }
 
-/// When each task may be assigned, or `None` if it is finished.
+/// When each task may be assigned, or `None` if it is finished, and the inputs.
 #[derive(Clone)]
-struct TaskTable(Arc<Mutex<Vec<Option<Instant>>>>);
+struct TaskTable(Arc<Mutex<Vec<Option<Instant>>>>, Vec<String>);
 
 fn make(inputs: Vec<String>, reduces: usize) -> Arc<dyn Coordinator> {
-    Arc::new(TaskTable(Arc::new(Mutex::new(vec![Some(Instant::now()); inputs.len() + reduces]))))
+    let tasks = vec![Some(Instant::now()); inputs.len() + reduces];
+    Arc::new(TaskTable(Arc::new(Mutex::new(tasks)), inputs))
 }
 
 impl TasksService for TaskTable {
-    fn next(&self, (): ()) -> Option<(usize, usize)> {
+    fn next(&self, (): ()) -> Option<(usize, Vec<String>)> {
         let mut tasks = self.0.lock();
         let count = tasks.len() / 2;
         let now = Instant::now();
+        if std::env::var_os(ON_ERROR_VAR).is_some() {
+            print(&format!("a request at {now:?}"));
+        }
         let task = tasks.iter().position(|due| due.is_some_and(|due| due <= now))?;
         if task >= count && tasks[..count].iter().any(Option::is_some) {
             return None;
@@ -93,7 +101,7 @@ impl TasksService for TaskTable {
             tasks = self.0.lock();
         }
         tasks[task] = Some(now + Duration::from_secs(10));
-        Some((task, count))
+        Some((task, self.1.clone()))
     }
 
     fn finish(&self, task: usize) {
@@ -119,12 +127,17 @@ fn work(end: ClientEnd, app: &dyn App, env: &SimulatedEnv, _: &Path) {
     let coordinator = TasksClient::new(end);
     loop {
         // A panic after the job must not fail a test.
-        let Some((task, count)) = coordinator.next(&()).expect("the coordinator replies") else {
+        let Some((task, inputs)) = coordinator.next(&()).expect("the coordinator replies") else {
             thread::sleep(Duration::from_millis(500));
             continue;
         };
+        let count = inputs.len();
         if task < count {
-            map(app, env, task, count);
+            map(app, env, task, &inputs);
+        } else if let Ok(action) = std::env::var(ON_ERROR_VAR) {
+            print(&format!("cannot read: {}", fs::read("mr-9-9").unwrap_err().kind()));
+            assert_eq!(action, "continue");
+            continue;
         } else {
             reduce(app, env, task - count, count);
         }
@@ -132,13 +145,18 @@ fn work(end: ClientEnd, app: &dyn App, env: &SimulatedEnv, _: &Path) {
     }
 }
 
+/// Prints as labstd's `println!` does.
+fn print(line: &str) {
+    thread::program().expect("a simulated process").prints(line);
+}
+
 /// Each reduce task has one key, so each pair gets a file.
-fn map(app: &dyn App, env: &SimulatedEnv, task: usize, count: usize) {
-    let input = format!("in-{task}.txt");
+fn map(app: &dyn App, env: &SimulatedEnv, task: usize, inputs: &[String]) {
+    let input = &inputs[task];
     let mut pairs = Vec::new();
-    app.map(env, &input, &fs::read_to_string(&input).unwrap(), &mut pairs);
+    app.map(env, input, &fs::read_to_string(input).unwrap(), &mut pairs);
     for pair in pairs {
-        let name = format!("mr-{task}-{}", ihash(&pair.0) as usize % count);
+        let name = format!("mr-{task}-{}", ihash(&pair.0) as usize % inputs.len());
         let text = serde_json::to_string(&pair).unwrap();
         if let Err(error) = publish(&std::env::var(PUBLISH_VAR).unwrap(), &name, &text) {
             assert_eq!(error.kind(), ErrorKind::AlreadyExists);
