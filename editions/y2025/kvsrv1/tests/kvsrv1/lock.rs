@@ -5,14 +5,18 @@
 //! 1. The clients' calls are recorded, and the history is checked.
 //! 2. In 2025 all clients use one lock. Here they also use a second lock, as in 2026.
 
+#[doc(hidden)]
+pub(crate) mod holders;
+
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{Client, KvError};
 use tester::{Context, Helper, Net, fail, randstring, trace_call};
 
+use self::holders::Holders;
 use crate::harness::{Clerk, MakeServer, harness, reference};
 
 /// How long the clients of the larger tests run.
@@ -107,49 +111,34 @@ fn lock_clients(ctx: &Context, make: MakeServer, clients: usize, net: Net) {
     let names = [(); 2].map(|()| randstring(NAME_LENGTH));
     let stop = Arc::new(AtomicBool::new(false));
     let stopped = Arc::clone(&stop);
-    let holders = Arc::new(Holders::default());
+    let holders = Holders::new(ctx);
     let threads = h.spawn_clients(clients, move |number, client| {
         client.record_as(number);
-        let clerk = Recorded(client);
-        let [lock, second] = names.each_ref().map(|name| Lock::new(&clerk, name));
-        lock.acquire();
-        second.acquire();
-        lock.release();
-        second.release();
+        let clerk = holders.watch(client, format!("client {number}"));
+        let [lock, second] = names.each_ref().map(|name| clerk.new_lock(name));
+        clerk.acquire(&lock);
+        clerk.acquire(&second);
+        clerk.release(&lock);
+        clerk.release(&second);
         // Only the first of these puts creates the key.
         let _ = client.put("l0", "", 0);
         while !stopped.load(Ordering::Relaxed) {
-            lock.acquire();
-            if holders.count.fetch_add(1, Ordering::SeqCst) > 0 {
-                holders.have_overlapped.store(true, Ordering::SeqCst);
-            }
+            clerk.acquire(&lock);
             if let Err(found) = use_alone(client, number) {
-                if holders.have_overlapped.load(Ordering::SeqCst) {
-                    fail!(
-                        Violation { key: names[0], client: number, found },
-                        "two clients acquired the lock: {found}"
-                    );
-                }
+                // This tells a faulty lock from a faulty clerk.
+                holders.check(Some(&format!("client {number} uses the guarded key, but {found}")));
                 let hint = "the mistake is probably in the clerk or the server (rules 3 to 5)";
                 fail!(
                     WrongResult { key: "l0", client: number, found, hint },
                     "only client {number} holds the lock that guards \"l0\", but {found}"
                 );
             }
-            holders.count.fetch_sub(1, Ordering::SeqCst);
-            lock.release();
+            clerk.release(&lock);
         }
     });
     sleep(RUNNING_TIME);
     stop.store(true, Ordering::Relaxed);
     threads.into_iter().for_each(Helper::join);
-}
-
-/// The clients between `acquire` and `release`. This tells a faulty lock from a faulty clerk.
-#[derive(Default)]
-struct Holders {
-    count: AtomicUsize,
-    have_overlapped: AtomicBool,
 }
 
 /// Marks the key "l0" for some time. Fails on any result that exclusive access rules out.

@@ -1,7 +1,6 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrpc::Latency;
 use labrt::thread::sleep;
@@ -13,7 +12,7 @@ use tester::versioned::{KvError, check_certain_results, check_unusual_arguments}
 use tester::{Amount, Context, Helper, Net, ensure, ensure_eq, ms};
 
 use crate::harness::{MakeServer, harness, reference};
-use crate::lock::{Lock, Recorded};
+use crate::lock::holders::Holders;
 
 /// The number of clients that use the same locks.
 const LOCK_CLIENTS: usize = 5;
@@ -79,29 +78,23 @@ fn locks(ctx: &Context, make: MakeServer) {
     let slow_round = labrt::rng().below(2 * ROUNDS as u64) as usize;
     ctx.cover("the holder of a lock is slow", slow_round < ROUNDS);
     let h = harness(ctx, make, Net::Unreliable);
-    let holders: Arc<[AtomicU64; 2]> = Arc::default();
+    let holders = Holders::new(ctx);
     let clients = h.spawn_clients(LOCK_CLIENTS, move |number, client| {
         client.record_as(number);
-        let clerk = Recorded(client);
-        let locks = ["a", "b"].map(|name| Lock::new(&clerk, name));
+        let clerk = holders.watch(client, format!("client {number}"));
+        let locks = ["a", "b"].map(|name| clerk.new_lock(name));
         for round in 0..ROUNDS {
             // All clients that need both locks acquire them in the same order, so there is no
             // deadlock.
             let wanted = [0..=0, 1..=1, 0..=1][labrt::rng().below(3) as usize].clone();
             for at in wanted.clone() {
-                locks[at].acquire();
-                ensure_eq!(
-                    holders[at].fetch_add(1, Relaxed),
-                    0,
-                    Violation,
-                    "two clients acquired the lock; the number of other holders"
-                );
+                clerk.acquire(&locks[at]);
+                holders.check(None);
             }
             let is_slow = (number, round) == (0, slow_round);
             sleep(if is_slow { SLOW } else { Duration::from_millis(labrt::rng().below(20)) });
             for at in wanted {
-                holders[at].fetch_sub(1, Relaxed);
-                locks[at].release();
+                clerk.release(&locks[at]);
             }
         }
     });
@@ -126,16 +119,14 @@ fn new_locks_X() {
             faults.calm();
             faults.inject(Kind::LostReplies.per_mille(330).up_to(ms(10)), ms(1000));
             let key = format!("lock{number}");
-            let holders = AtomicU64::new(0);
-            h.spawn_clients_and_wait(2, move |_, client| {
-                let clerk = Recorded(client);
-                let lock = Lock::new(&clerk, &key);
-                lock.acquire();
-                let others = holders.fetch_add(1, Relaxed);
-                ensure!(others == 0, Violation { key }, "two clients acquired the lock {key:?}");
+            let holders = Holders::new(ctx);
+            h.spawn_clients_and_wait(2, move |number, client| {
+                let clerk = holders.watch(client, format!("client {number}"));
+                let lock = clerk.new_lock(&key);
+                clerk.acquire(&lock);
+                holders.check(None);
                 sleep(ms(300));
-                holders.fetch_sub(1, Relaxed);
-                lock.release();
+                clerk.release(&lock);
             });
         }
     });
@@ -219,17 +210,18 @@ fn slow_holder_X() {
         // The latency bounds the cost of a client that polls without a pause.
         h.cluster().network().set_latency(Latency::round_trip(ms(20), ms(20)));
         let client = h.make_clerk([0]);
-        let clerk = Recorded(&client);
-        let lock = Lock::new(&clerk, "a");
-        lock.acquire();
-        let waiters = h.spawn_clients(1, |_, client| Lock::new(&Recorded(client), "a").acquire());
+        let holders = Arc::new(Holders::new(ctx));
+        let clerk = holders.watch(&client, "the test".to_owned());
+        let lock = clerk.new_lock("a");
+        clerk.acquire(&lock);
+        let shared = Arc::clone(&holders);
+        let waiters = h.spawn_clients(1, move |number, client| {
+            let clerk = shared.watch(client, format!("client {number}"));
+            clerk.acquire(&clerk.new_lock("a"));
+            shared.check(None);
+        });
         tester::wait_out_outage(ctx);
-        ensure!(
-            !waiters[0].is_finished(),
-            Violation,
-            "two clients acquired the lock: acquire() returned before the holder called release()"
-        );
-        lock.release();
+        clerk.release(&lock);
         waiters.into_iter().for_each(Helper::join);
     });
 }

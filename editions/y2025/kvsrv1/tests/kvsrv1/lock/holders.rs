@@ -1,0 +1,202 @@
+//! Tracks which client holds each lock, and reports two holders with the puts that led to them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use tester::programs::{Account, Shared};
+use tester::versioned::{Client, KvError};
+use tester::{Context, fail};
+
+use super::{Lock, own};
+use crate::harness::Clerk;
+
+/// The holders of a test's locks, and the puts of these locks.
+pub(crate) struct Holders {
+    context: Context,
+    by_lock: Shared<BTreeMap<String, Holder>>,
+    puts: Shared<Vec<Put>>,
+    first_overlap: Shared<Option<Overlap>>,
+}
+
+/// A client between the return of `acquire` and its call of `release`.
+#[derive(Clone)]
+struct Holder {
+    client: String,
+    since: f64,
+    /// The index of the put with which it has taken the lock.
+    put: Option<usize>,
+}
+
+struct Put {
+    began: f64,
+    client: String,
+    /// The function of the lock that has made the put.
+    caller: &'static str,
+    key: String,
+    value: String,
+    version: u64,
+    /// `None` until the put returns.
+    result: Option<Result<(), KvError>>,
+    returned: Option<f64>,
+}
+
+/// Two clients that hold a lock at the same time, and the report's lines about the puts.
+#[derive(Clone)]
+struct Overlap {
+    lock: String,
+    holders: [Holder; 2],
+    lines: Vec<String>,
+}
+
+/// A client that uses locks. It is also their clerk, and records their puts.
+pub(crate) struct Contender<'a> {
+    holders: &'a Holders,
+    client: &'a Client<Clerk>,
+    name: String,
+    /// The function of a lock that the client has called last.
+    caller: Shared<&'static str>,
+    /// The index of its last put since `acquire` began. A rejected put counts only as the first.
+    last_put: Shared<Option<usize>>,
+}
+
+impl Holders {
+    pub(crate) fn new(context: &Context) -> Self {
+        Holders {
+            context: context.clone(),
+            by_lock: Shared::default(),
+            puts: Shared::default(),
+            first_overlap: Shared::default(),
+        }
+    }
+
+    /// Adds a client, which reports call `name`.
+    pub(crate) fn watch<'a>(&'a self, client: &'a Client<Clerk>, name: String) -> Contender<'a> {
+        let caller = Shared::new("new");
+        Contender { holders: self, client, name, caller, last_put: Shared::default() }
+    }
+
+    /// Fails the test if a lock has had two holders. `symptom` is a wrong result that has followed.
+    #[track_caller]
+    pub(crate) fn check(&self, symptom: Option<&str>) {
+        let Some(Overlap { lock, holders: [first, second], lines }) = self.first_overlap.get()
+        else {
+            return;
+        };
+        self.context.tell_by(move || Account { lines, ..Account::default() });
+        // Tools group failures by the first line, so it must not have a lock's random name.
+        fail!(
+            Violation { key: lock },
+            "two clients acquired the lock: {} and {}\n\
+             {0} has held the lock {lock:?} since {:.3}, and {1} since {:.3}{}",
+            first.client,
+            second.client,
+            first.since,
+            second.since,
+            symptom.map(|text| format!("\nlater: {text}")).unwrap_or_default()
+        );
+    }
+}
+
+/// Lists the puts that took the lock, and the other puts to its key since the first of them.
+fn format_puts(puts: &[Put], holders: &[Holder; 2]) -> Vec<String> {
+    let taking = Vec::from_iter(holders.iter().filter_map(|holder| holder.put));
+    if taking.is_empty() {
+        return vec!["neither acquire() has made a put".to_owned()];
+    }
+    let start = taking.iter().map(|&index| puts[index].began).fold(holders[0].since, f64::min);
+    // A lock's key need not be its name.
+    let keys = BTreeSet::from_iter(taking.iter().map(|&index| &puts[index].key));
+    let names = Vec::from_iter(keys.iter().map(|key| format!("{key:?}"))).join(" and ");
+    let mut lines =
+        vec![format!("puts to {names} that took the lock, or may have succeeded since:")];
+    for (index, put) in puts.iter().enumerate() {
+        let is_relevant = keys.contains(&put.key) && put.returned.is_none_or(|at| at > start);
+        if taking.contains(&index) || is_relevant && may_have_succeeded(puts, put) {
+            let Put { began, client, caller, value, version, .. } = put;
+            let result = match put.result {
+                None => "no result yet".to_owned(),
+                Some(Ok(())) => "Ok".to_owned(),
+                Some(Err(error)) => format!("{error:?}"),
+            };
+            lines.push(format!(
+                "  {began:.3} {client} in {caller}: {value:?}, version {version} ⇒ {result}"
+            ));
+        }
+    }
+    lines
+}
+
+/// Only one put succeeds for each version, so a different put's `Ok` decides a `Maybe`.
+fn may_have_succeeded(puts: &[Put], put: &Put) -> bool {
+    let is_winner = |other: &Put| {
+        other.key == put.key && other.version == put.version && other.result == Some(Ok(()))
+    };
+    match put.result {
+        None | Some(Err(KvError::Maybe)) => !puts.iter().any(is_winner),
+        Some(result) => result.is_ok(),
+    }
+}
+
+impl Contender<'_> {
+    pub(crate) fn new_lock(&self, name: &str) -> Lock<'_> {
+        Lock { lock: kvsrv1::lock::Lock::new(self, name), name: name.to_owned() }
+    }
+
+    pub(crate) fn acquire(&self, lock: &Lock<'_>) {
+        self.caller.with(|caller| *caller = "acquire");
+        self.last_put.with(Option::take);
+        lock.acquire();
+        let Holders { by_lock, puts, first_overlap, .. } = self.holders;
+        let holder = Holder { client: self.name.clone(), since: now(), put: self.last_put.get() };
+        if let Some(first) = by_lock.with(|all| all.insert(lock.name.clone(), holder.clone())) {
+            let holders = [first, holder];
+            let lines = puts.with(|puts| format_puts(puts, &holders));
+            let overlap = Overlap { lock: lock.name.clone(), holders, lines };
+            first_overlap.with(|slot| _ = slot.get_or_insert(overlap));
+        }
+    }
+
+    pub(crate) fn release(&self, lock: &Lock<'_>) {
+        self.caller.with(|caller| *caller = "release");
+        self.holders.by_lock.with(|all| all.remove(&lock.name));
+        lock.release();
+    }
+}
+
+impl kvsrv1::KvClerk for Contender<'_> {
+    fn get(&self, key: &str) -> Result<(String, u64), kvsrv1::KvError> {
+        self.client.get(key).map_err(own)
+    }
+
+    fn put(&self, key: &str, value: &str, version: u64) -> Result<(), kvsrv1::KvError> {
+        let put = Put {
+            began: now(),
+            client: self.name.clone(),
+            caller: self.caller.get(),
+            key: key.to_owned(),
+            value: value.to_owned(),
+            version,
+            result: None,
+            returned: None,
+        };
+        let index = self.holders.puts.with(|puts| {
+            puts.push(put);
+            puts.len() - 1
+        });
+        let result = self.client.put(key, value, version);
+        // After `Maybe`, a correct lock may repeat its put, and get `WrongVersion`.
+        if matches!(result, Ok(()) | Err(KvError::Maybe)) || self.last_put.get().is_none() {
+            self.last_put.with(|last| *last = Some(index));
+        }
+        let returned = now();
+        self.holders.puts.with(|puts| {
+            puts[index].result = Some(result);
+            puts[index].returned = Some(returned);
+        });
+        result.map_err(own)
+    }
+}
+
+/// Returns the run's time in seconds, without side effects.
+fn now() -> f64 {
+    labrt::time::peek().as_secs_f64()
+}
