@@ -133,6 +133,8 @@ pub(crate) struct Metrics {
     pub(crate) peers: usize,
     /// Requests sent.
     pub(crate) rpcs: u64,
+    /// Whether the test counts its requests. MapReduce's real processes do not.
+    pub(crate) counts_rpcs: bool,
     /// The number of injected server faults.
     pub(crate) faults: u64,
     pub(crate) undecided_checks: u64,

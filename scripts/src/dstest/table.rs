@@ -88,17 +88,21 @@ impl Column {
     }
 
     fn cell_text(self, tally: &Tally) -> String {
-        let metrics = |figure| Some(figure).filter(|_| tally.virtual_s.count() > 0);
         let figure = match self {
             Column::Undecided => Some(tally.unknown.to_string()),
             Column::FailureRate => Some(format_failure_rate(tally)),
             Column::VirtualTime if tally.clock == Some(Clock::Real) => None,
-            Column::VirtualTime => metrics(format!("{:.1}", tally.virtual_s.mean())),
-            Column::Rpcs => metrics(format!("{:.0}", tally.rpcs.mean())),
+            Column::VirtualTime => format_mean(&tally.virtual_s, 1),
+            Column::Rpcs => format_mean(&tally.rpcs, 0),
             Column::GoTime => tally.go_seconds().map(|seconds| format!("{seconds:.1}")),
         };
         figure.unwrap_or_else(|| NO_VALUE.to_owned())
     }
+}
+
+/// Returns `None` if no run has measured the figure.
+fn format_mean(figure: &Moments, decimals: usize) -> Option<String> {
+    (figure.count() > 0).then(|| format!("{:.decimals$}", figure.mean()))
 }
 
 fn name_cell(label: &str, tally: &Tally, colours: Colours) -> Cell {
@@ -113,35 +117,44 @@ fn name_cell(label: &str, tally: &Tally, colours: Colours) -> Cell {
 
 /// Returns the cells to the right of the name.
 fn value_cells(tally: &Tally, clock: Clock, extras: &[Column], timing: bool) -> Vec<Cell> {
+    // A test may insist on the real clock. Then `virtual_s` has its duration, and `time_s` has only
+    // the CPU time of the test's own process.
+    let (time, unit) = match (clock, tally.clock) {
+        (Clock::Real, _) => (&tally.time_s, Unit { per_second: 1.0, suffix: "" }),
+        (_, Some(Clock::Real)) => (&tally.virtual_s, Unit { per_second: 1.0, suffix: " s" }),
+        // In seconds, most runs would show 0.00.
+        _ => (&tally.time_s, Unit { per_second: 1e3, suffix: " ms" }),
+    };
     let mut row = vec![
         Cell::new(tally.failed),
         Cell::new(tally.runs),
-        Cell::new(mean_and_deviation(&tally.time_s, clock)),
+        Cell::new(unit.mean_and_deviation(time)),
     ];
     row.extend(extras.iter().map(|extra| Cell::new(extra.cell_text(tally))));
     if timing {
         let usage = tally.processes;
-        let per_run = |seconds: f64| Cell::new(format_run_time(seconds / tally.runs as f64, clock));
+        let per_run = |seconds: f64| Cell::new(unit.format(seconds / tally.runs as f64));
         row.extend([usage.real_s, usage.user_s, usage.system_s].map(per_run));
     }
     row
 }
 
-/// Returns `mean ± std` in seconds. In virtual time the unit is `ms`, because most times
-/// are so short that the table would show 0.00 seconds.
-fn mean_and_deviation(time: &Moments, clock: Clock) -> String {
-    let (mean, deviation) = (time.mean(), time.deviation());
-    match clock {
-        _ if time.count() == 0 => NO_VALUE.to_owned(),
-        Clock::Real => format!("{mean:.2} ± {deviation:.2}"),
-        Clock::Virtual => format!("{:.2} ± {:.2} ms", mean * 1e3, deviation * 1e3),
-    }
+/// The unit of the times in a row.
+struct Unit {
+    per_second: f64,
+    suffix: &'static str,
 }
 
-fn format_run_time(seconds: f64, clock: Clock) -> String {
-    match clock {
-        Clock::Real => format!("{seconds:.2}"),
-        Clock::Virtual => format!("{:.2} ms", seconds * 1e3),
+impl Unit {
+    fn format(&self, seconds: f64) -> String {
+        format!("{:.2}{}", seconds * self.per_second, self.suffix)
+    }
+
+    fn mean_and_deviation(&self, time: &Moments) -> String {
+        if time.count() == 0 {
+            return NO_VALUE.to_owned();
+        }
+        format!("{:.2} ± {}", time.mean() * self.per_second, self.format(time.deviation()))
     }
 }
 
@@ -244,7 +257,8 @@ mod tests {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];
         let tests = names.map(|path| Test::new("raft", path));
         let mut results = Results::new(Clock::Virtual, &tests);
-        let metrics = Some(Metrics { clock_seconds: 3.0, rpcs: 40, ..Metrics::default() });
+        let metrics =
+            Some(Metrics { clock_seconds: 3.0, rpcs: 40, counts_rpcs: true, ..Metrics::default() });
         let mut run = Run { seed: 1, seconds: Some(0.002), metrics, failure: None };
         results.tests[0].add_run(&run);
         run.seconds = Some(0.004);

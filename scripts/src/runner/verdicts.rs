@@ -85,6 +85,7 @@ impl FinishedProcess<'_> {
         let metrics = run.metrics.get_or_insert_with(Metrics::default);
         metrics.clock_seconds += line.virtual_s;
         metrics.rpcs = metrics.rpcs.saturating_add(line.rpcs);
+        metrics.counts_rpcs |= !line.uncounted;
         metrics.faults = metrics.faults.saturating_add(line.faults);
         metrics.undecided_checks = metrics.undecided_checks.saturating_add(line.unknown);
         metrics.clock = line.clock;

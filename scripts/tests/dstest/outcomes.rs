@@ -197,6 +197,19 @@ fn a_run_with_the_real_clock_is_not_repeated() {
 }
 
 #[test]
+fn a_run_with_the_real_clock_shows_its_duration_and_no_uncounted_rpcs() {
+    let line = r#"{"test":"passes_2A","seed":"0x1","verdict":"passed","clock":"real","virtual_s":5.25,"cpu_s":0.125,"rpcs":0,"uncounted":true,"hash":"0x0"}"#;
+    let sandbox = Sandbox::new();
+    let mut command = sandbox.dstest("-n 1 --seed-start 1 passes_2A --json a.json");
+    command.env("STORED_LINE", format!("{line}\n"));
+    for mut command in [command, sandbox.bare_command("merge a.json")] {
+        let output = ChildOutput::new(command.output().unwrap());
+        let row = output.row("passes_2A");
+        assert_eq!([row[3], row[5], row[6]], ["5.25 ± 0.00 s", "-", "-"]);
+    }
+}
+
+#[test]
 fn the_variable_for_processes_means_the_same_as_the_option() {
     let output = Sandbox::new().dstest("-n 1 passes_2A").env("LAB_SERVERS", "processes").output();
     let header = "1 test x 1 run, real clock, servers as processes";

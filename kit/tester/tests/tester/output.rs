@@ -586,6 +586,20 @@ fn each_run_is_reported() {
 }
 
 #[test]
+fn a_run_without_a_network_reports_that_nothing_counts_its_rpcs() {
+    let (_file, name) = report_file();
+    let tests = || {
+        test("Test", |_| {});
+        test("Test", |ctx| make_calls(ctx, 0));
+    };
+    if ChildTest::new().env("LAB_REPORT", &name).run(tests).is_some() {
+        let entries = read_report(&name);
+        assert_eq!(entries[0]["uncounted"], true);
+        assert!(entries[1].get("uncounted").is_none());
+    }
+}
+
+#[test]
 fn failures_are_reported_with_message_and_location() {
     let (_file, name) = report_file();
     for _ in 0..2 {

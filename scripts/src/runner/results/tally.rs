@@ -30,8 +30,8 @@ pub(crate) struct Tally {
     /// In merged results, the id of each batch.
     #[serde(default, skip_serializing_if = "RangeSet::is_empty")]
     pub(crate) batches: RangeSet,
-    /// The seconds per run: CPU time if the tests run in virtual time, otherwise time on the
-    /// wall clock.
+    /// The seconds per run: CPU time in a batch with the virtual clock, otherwise time on the wall
+    /// clock.
     pub(crate) time_s: Moments,
     /// The seconds per run on the run's own clock, virtual or real.
     pub(crate) virtual_s: Moments,
@@ -81,7 +81,9 @@ impl Tally {
         if let Some(metrics) = &run.metrics {
             self.clock = metrics.clock;
             self.virtual_s.add(metrics.clock_seconds);
-            self.rpcs.add(metrics.rpcs as f64);
+            if metrics.counts_rpcs {
+                self.rpcs.add(metrics.rpcs as f64);
+            }
             self.unknown = self.unknown.saturating_add(metrics.undecided_checks);
             self.coverage.add(&metrics.coverage);
         }
