@@ -18,9 +18,11 @@ docs=(env RUSTDOCFLAGS="-D warnings" cargo doc --all-features --no-deps --docume
 clippy=(cargo clippy --target-dir target/checks)
 # Users have a newer compiler, for which a planned deprecation is already a warning.
 deny_warnings=(-D warnings -D deprecated_in_future)
-# The plain solutions are correct, so a test fails if it warns about one.
+# The plain solutions are correct, so a test fails if it warns about one. A test with small
+# cases also fails if it plays less than its package's percentage of them whole.
 # shellcheck disable=SC2034
-strict=(env DENY_WARNINGS_OF=plain-tests)
+strict=(env DENY_WARNINGS_OF=plain-tests
+    MIN_WHOLE_CASES="plain-tests:96 raft:96 shardkv:96 shardkv1:88")
 
 fail() {
     printf 'error: %s\n' "$1" >&2

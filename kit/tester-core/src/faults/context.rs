@@ -85,11 +85,18 @@ impl Context {
         self.trial().with(|trial| trial.omitted_cases.push(index));
     }
 
-    /// Makes a passing test print the number of its [cases](crate::scenario::test_cases). A case is
-    /// not whole if the code under test could not follow one of its steps.
+    /// Leaves out all [cases](crate::scenario::test_cases) after this one.
     #[doc(hidden)]
-    pub fn count_case(&self, is_whole: bool) {
-        self.trial().with(|trial| trial.is_whole = Some(is_whole));
+    pub fn omit_later_cases(&self) {
+        self.trial().with(|trial| trial.omitted_cases.extend(trial.case + 1..trial.case_count()));
+    }
+
+    /// Records that the code under test could not follow a step of this
+    /// [case](crate::scenario::test_cases). The first reason of a run counts, and follows the word
+    /// "because" in a warning.
+    #[doc(hidden)]
+    pub fn cut_case_short(&self, reason: &'static str) {
+        self.trial().with(|trial| _ = trial.cut_short_by.get_or_insert(reason));
     }
 
     /// Records whether a situation occurred. `dstest --coverage` counts the runs in which it did.

@@ -4,7 +4,8 @@ use tester::programs::Account;
 use tester::scenario::test_cases;
 use tester::{ChildOutput, ChildTest, Context, fail};
 
-/// Case 0 omits case 2, and case 1 is not whole. The case that `WRONG_CASE` names fails.
+/// Case 0 omits case 2, and case 1 is not whole. The case that `WRONG_CASE` names fails, and the one
+/// that `LAST_CASE` names omits the rest. With `IS_SLOW`, only case 0 is whole.
 fn play(ctx: &Context, case: usize) {
     if !labrt::replaying() {
         printing::to_stderr(format!("plays {case}\n"));
@@ -12,7 +13,15 @@ fn play(ctx: &Context, case: usize) {
     if case == 0 {
         ctx.omit_case(2);
     }
-    ctx.count_case(case != 1);
+    if std::env::var("LAST_CASE") == Ok(case.to_string()) {
+        ctx.omit_later_cases();
+    }
+    if case == 1 {
+        ctx.cut_case_short("a call is missing");
+    }
+    if case > 0 && std::env::var_os("IS_SLOW").is_some() {
+        ctx.cut_case_short("the server is slow");
+    }
     let run = if labrt::replaying() { "replay" } else { "first run" };
     ctx.tell_by(move || Account { lines: vec![format!("from the {run}")], ..Account::default() });
     ctx.explain_in_replay();
@@ -20,7 +29,7 @@ fn play(ctx: &Context, case: usize) {
 }
 
 fn run(variables: &[(&str, &str)]) -> Option<ChildOutput> {
-    let mut child = ChildTest::new();
+    let mut child = ChildTest::new().arg("--nocapture");
     for (name, value) in variables {
         child = child.env(name, value);
     }
@@ -37,6 +46,32 @@ fn the_cases_run_in_order_and_are_counted() {
     assert!(output.passed());
     assert_eq!(played(&output), "0134");
     output.assert_contains(&["all 4 cases pass; 3 of them were played whole", "in virtual time"]);
+    assert!(!output.stderr.contains("warning"), "{}", output.stderr);
+    assert_eq!(played(&run(&[("LAST_CASE", "3")]).unwrap()), "013");
+}
+
+#[test]
+fn a_test_that_cuts_most_cases_short_passes_with_a_warning() {
+    let Some(output) = run(&[("IS_SLOW", "1")]) else { return };
+    assert!(output.passed());
+    output.assert_contains(&[
+        "warning: the test has cut 3 of its 4 cases short",
+        "1 because a call is missing",
+        "2 because the server is slow",
+    ]);
+}
+
+#[test]
+fn ci_demands_a_share_of_whole_cases_from_the_packages_that_it_names() {
+    for (shares, passes, text) in [
+        ("other:100 tester:75", true, "3 of them were played whole"),
+        ("tester:76", false, "MIN_WHOLE_CASES demands 76 %"),
+        ("tester", false, "the form is PACKAGE:PERCENT"),
+    ] {
+        let Some(output) = run(&[("MIN_WHOLE_CASES", shares)]) else { return };
+        assert_eq!(output.passed(), passes, "{shares}");
+        output.assert_contains(&[text]);
+    }
 }
 
 #[test]
@@ -53,7 +88,7 @@ fn the_first_failure_ends_the_test_and_its_command_repeats_only_that_case() {
 fn a_passing_test_says_which_cases_lab_edits_has_selected() {
     for (edits, cases, line) in [
         ("case:6", "1", "there is no case 6, so this run has played case 1"),
-        ("case:1", "1", "only case 1, which could not be played whole"),
+        ("case:1", "1", "only case 1, which was cut short because a call is missing"),
         ("servers:2", "0134", "all 4 cases pass"),
     ] {
         let Some(output) = run(&[("LAB_EDITS", edits)]) else { return };

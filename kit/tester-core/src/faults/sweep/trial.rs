@@ -24,8 +24,8 @@ pub(crate) struct Trial {
     pub(crate) choice_counts: Vec<usize>,
     /// The later cases that need no run.
     pub(crate) omitted_cases: Vec<usize>,
-    /// Whether the run has played all steps of its case, if the test counts its cases.
-    pub(crate) is_whole: Option<bool>,
+    /// Why the run could not play all steps of its case.
+    pub(crate) cut_short_by: Option<&'static str>,
 }
 
 impl Trial {

@@ -75,8 +75,6 @@ pub(crate) struct Service {
     leaders: BTreeMap<Gid, Option<usize>>,
     controllers: Controllers,
     clerks: Clerks,
-    /// Whether each fault has found its call. A controller may make fewer calls than in other runs.
-    pub(crate) is_whole: bool,
     harness: Harness,
 }
 
@@ -99,7 +97,6 @@ impl Service {
             wires,
             leaders: BTreeMap::new(),
             clerks: Clerks::default(),
-            is_whole: true,
             harness,
         };
         service.start_groups(&[GID_1, 2]);
@@ -107,6 +104,11 @@ impl Service {
         service.write(SECOND_SHARD, 14);
         service.use_configuration();
         service
+    }
+
+    /// Records that the controller could not follow a step of the case.
+    pub(crate) fn cut_short(&self, reason: &'static str) {
+        self.wires.context.cut_case_short(reason);
     }
 
     /// Starts those of these groups that do not run yet.

@@ -64,7 +64,7 @@ impl Rival {
             s.finish(&rival);
             if s.query().num < next.num {
                 // The old controller may have won with a lock, before it has stored anything.
-                s.is_whole = false;
+                s.cut_short("a rival changes nothing while the first controller pauses");
                 s.finish(old);
             }
             s.expect(&[next, &other]);

@@ -97,7 +97,6 @@ impl Cases {
         let case = &self.0[number];
         let mut service = Service::start(ctx, &case.sentence, case.has_snapshots);
         let calls = (case.steps)(&mut service);
-        ctx.count_case(service.is_whole);
         if calls.len() > MAX_CALLS {
             ctx.warn(&format!(
                 "the controller makes {} calls, but the cases disturb only the first {MAX_CALLS}",

@@ -17,6 +17,8 @@ const RIVAL_TIMEOUT: Duration = ms(5000);
 /// The time in which a request that is on its way reaches a server.
 const DELIVERY_TIME: Duration = ms(10);
 
+const MISSING_CALL: &str = "the controller does not make the call that the case disturbs";
+
 /// A controller of a case.
 #[derive(Clone)]
 pub(crate) struct Controller(Actor<Ctrler>);
@@ -177,8 +179,7 @@ impl Service {
 
     fn note_stop(&mut self, controller: &Controller, verb: &str) {
         let Some(call) = controller.0.caller.held() else {
-            self.is_whole = false;
-            return;
+            return self.cut_short(MISSING_CALL);
         };
         // A controller with several threads may have sent further requests.
         sleep(DELIVERY_TIME);
@@ -227,8 +228,7 @@ impl Service {
     /// Sends the call with this index again, and ignores the reply.
     pub(crate) fn send_copy(&mut self, calls: &[Call], index: usize) {
         let Some(call) = calls.get(index) else {
-            self.is_whole = false;
-            return;
+            return self.cut_short(MISSING_CALL);
         };
         let caller = Caller::new(&self.wires, "late copy");
         caller.begin(Job { is_disturbed: true, ..Job::default() }, Stop::Never);
