@@ -34,8 +34,10 @@ enum Fault {
     OmitsLastAppend,
     /// Writes have no effect.
     DropsWrites,
-    /// Writes to the key of `kv::crowd` never return.
+    /// Writes to the keys of `kv::crowd` never return.
     HangsOnCrowdKey,
+    /// The put of the last client of `kv::crowd` has no effect.
+    DropsOneCrowdPut,
     /// All writes hang.
     Hangs,
 }
@@ -53,7 +55,7 @@ impl Clerk {
 
     fn update(&self, key: &str, update: impl FnOnce(&str) -> String) -> String {
         sleep(Duration::from_millis(if self.fault == Fault::Slow { 40 } else { 1 }));
-        if self.fault == Fault::HangsOnCrowdKey && key == "crowd" {
+        if self.fault == Fault::HangsOnCrowdKey && key.starts_with("crowd") {
             sleep(Duration::MAX);
         }
         if self.fault == Fault::Hangs {
@@ -61,8 +63,9 @@ impl Clerk {
         }
         let mut store = self.store.lock();
         let values = store.entry(key.to_owned()).or_default();
-        let after =
-            if self.fault == Fault::DropsWrites { String::new() } else { update(&values[0]) };
+        let is_dropped = self.fault == Fault::DropsWrites
+            || self.fault == Fault::DropsOneCrowdPut && key == "crowd 1099";
+        let after = if is_dropped { String::new() } else { update(&values[0]) };
         values[1] = std::mem::replace(&mut values[0], after);
         values[1].clone()
     }
@@ -140,6 +143,13 @@ fn many_clients_without_replies_fail_after_ten_seconds() {
     let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::HangsOnCrowdKey));
     let Some(output) = ChildTest::new().run(|| test("Test: crowd", body)) else { return };
     output.assert_contains(&[" at 10.", "1100 of 1100 clients wait, and none has got a reply"]);
+}
+
+#[test]
+fn a_lost_put_of_one_of_many_clients_is_found() {
+    let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::DropsOneCrowdPut));
+    let Some(output) = ChildTest::new().run(|| test("Test: crowd", body)) else { return };
+    output.assert_caught(&[&[r#"get("crowd 1099"): expected "x", received """#], &["the same id"]]);
 }
 
 /// The harness crashes and partitions the servers as often as documented.

@@ -7,11 +7,18 @@ use labrt::time::Duration;
 
 use super::clerk::Clerk;
 use super::history::{Harness, Mix};
+use crate::clients::snapshot_restore::check_value_with_hint;
 use crate::ensure;
 use crate::{Helper, Node};
 
 /// The number of clients that write once. A buggy server may remember only its latest 1,024.
 const CLIENT_COUNT: usize = 1100;
+
+/// The number of clients that read the crowd's keys afterwards.
+const READER_COUNT: usize = 10;
+
+const LOST_PUT_HINT: &str = "if two clerks have the same id, the servers take the put of one for a \
+                             retry of the other's; search the run for the id with LAB_GREP";
 
 /// How long the test waits for the next reply to any client of the crowd. If the servers
 /// cannot keep up with the retries, their logs grow fast, and so does the CPU time of the run.
@@ -21,12 +28,12 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// whether the servers keep up with the retries.
 const MAX_REAL_CONCURRENCY: usize = 50;
 
-/// Runs many clients that write once each, while a few others keep using the same keys. The servers
-/// must still recognise late duplicates of those few clients' requests.
+/// Runs many clients that put one key each, while a few others keep using the same keys. The servers
+/// must execute each put, and still recognise late duplicates of those few clients' requests.
 ///
 /// # Panics
 ///
-/// If a client gets no reply.
+/// If a client gets no reply, or if a put has no effect.
 #[track_caller]
 #[doc(alias = "many clients")]
 pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
@@ -35,9 +42,9 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     labrt::work::set_throttling(false);
     let (replied, replies) = unbounded();
     let permits = (labrt::clock() == Clock::Real).then(|| bounded(MAX_REAL_CONCURRENCY));
-    let crowd = harness.spawn_clients(CLIENT_COUNT, move |_, client| {
+    let crowd = harness.spawn_clients(CLIENT_COUNT, move |number, client| {
         permits.iter().for_each(|(take, _)| _ = take.send(()));
-        client.put("crowd", "");
+        client.put(&key_of(number), "x");
         permits.iter().for_each(|(_, give_back)| _ = give_back.recv());
         // The send fails if the test has failed, because then the receiver is gone.
         let _ = replied.send(());
@@ -46,7 +53,7 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     for waiting in (1..=CLIENT_COUNT).rev() {
         ensure!(
             replies.recv_timeout(REPLY_TIMEOUT).is_ok(),
-            NoProgress { key: "crowd", waiting: "the reply to a put", hint },
+            NoProgress { waiting: "the reply to a put", hint },
             "{waiting} of {CLIENT_COUNT} clients wait, and none has got a reply for {REPLY_TIMEOUT:?}"
         );
     }
@@ -54,4 +61,22 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     labrt::work::set_throttling(true);
     sleep(Duration::from_secs(3));
     clients.stop();
+    check_puts(harness);
+}
+
+fn check_puts<N: Node, C: Clerk>(harness: &Harness<N, C>) {
+    let mut readers = Vec::new();
+    for first in 0..READER_COUNT {
+        let reader = harness.make_clerk(harness.all());
+        readers.push(harness.cluster().context().spawn(format!("reader {first}"), move || {
+            for client in (first..CLIENT_COUNT).step_by(READER_COUNT) {
+                check_value_with_hint(&reader, &key_of(client), "x", Some(LOST_PUT_HINT));
+            }
+        }));
+    }
+    readers.into_iter().for_each(Helper::join);
+}
+
+fn key_of(client: usize) -> String {
+    format!("crowd {client}")
 }
