@@ -99,6 +99,7 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
         ("rejected_heartbeats", "raft-2a:20"),
         ("lost_snapshot", "lost-snapshot-counts"),
         ("overtaken_snapshot", "applier-misses-snapshot"),
+        ("idle_commit", "accepted-heartbeat-ignored"),
         ("slow_service", "applier-misses-snapshot"),
         ("slow_service", "second-snapshot-is-skipped"),
     ] {
