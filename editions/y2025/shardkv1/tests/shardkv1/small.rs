@@ -1,4 +1,4 @@
-//! Small cases, each with one fault at one call of a change. Each case is a run of its own, and
+//! Small cases, each with one fault at one call of a controller. Each case is a run of its own, and
 //! the simplest come first.
 //!
 //! A test begins with a change without faults, which shows the calls that your controller makes.
@@ -60,6 +60,10 @@ impl Change {
         s.crash(&s.first_controller(), Some(&next), stop);
         next
     }
+}
+
+fn is_any(_earlier: &[Call], _call: &Call) -> bool {
+    true
 }
 
 fn is_write(_earlier: &[Call], call: &Call) -> bool {
@@ -137,6 +141,7 @@ fn small_moves_X() {
             add_slow_moves(&mut cases, change, &pauses, true);
         }
     }
+    add_first_configs(&mut cases);
     test_cases("Test: small cases, a slow controller", cases.numbers(), move |ctx, number| {
         ctx.checks_rules("shardkv1:1,2,3,4,8,14,15,17");
         cases.play(ctx, number);
@@ -186,6 +191,22 @@ fn add_slow_moves(cases: &mut Cases, change: Change, faults: &[Fault], restarts:
             s.check(&controller);
         });
         case.with_snapshots(restarts);
+    }
+}
+
+/// Loses each message of `init_config` in turn.
+fn add_first_configs(cases: &mut Cases) {
+    let calls = cases.add_listing("init_config runs without any fault".to_owned(), |s| {
+        s.init_config(Stop::Never).calls()
+    });
+    cases.case_of(calls).with_empty_store();
+    for fault in Fault::losses(calls.points(is_any)) {
+        let case = cases.add(format!("in init_config, {fault}"), &[fault.point()], move |s| {
+            let controller = s.init_config(fault.stop());
+            s.write_first_values();
+            s.check(&controller);
+        });
+        case.with_empty_store();
     }
 }
 
@@ -284,7 +305,11 @@ fn small_crashes_X() {
         // A crash before a get has the same effect as one before the next write.
         add_crashes(&mut cases, change, calls.points(is_write), false);
         match change {
-            Away => add_double_crashes(&mut cases, calls),
+            Away => {
+                let recovery = list_recovery_calls(&mut cases);
+                add_double_crashes(&mut cases, calls, recovery);
+                add_lossy_recoveries(&mut cases, recovery);
+            }
             Back => add_crashes(&mut cases, change, calls.points(follows_group), true),
             TwoShards => {}
         }
@@ -326,8 +351,22 @@ fn list_recovery_calls(cases: &mut Cases) -> Listing {
     })
 }
 
-fn add_double_crashes(cases: &mut Cases, calls: Listing) {
-    let recovery = list_recovery_calls(cases);
+/// Loses each message with which a controller completes the change of a crashed one.
+fn add_lossy_recoveries(cases: &mut Cases, recovery: Listing) {
+    for fault in Fault::losses(recovery.points(is_write)) {
+        let sentence = format!("while {Away}, a controller crashes; in init_controller, {fault}");
+        cases.add(sentence, &[fault.point()], move |s| {
+            let next = Away.crash(s, Stop::AfterGroup);
+            let controller = s.new_controller();
+            s.pause(&controller, None, fault.stop());
+            s.finish(&controller);
+            s.expect(&[&next]);
+            s.check(&controller);
+        });
+    }
+}
+
+fn add_double_crashes(cases: &mut Cases, calls: Listing, recovery: Listing) {
     for first in calls.points(follows_group) {
         for second in recovery.points(is_write) {
             let sentence = format!(

@@ -79,7 +79,7 @@ pub(crate) struct Service {
 }
 
 impl Service {
-    /// Starts the store and two groups. Group 1 has all shards, and clerks have written to it.
+    /// Starts the store and two groups. The store has no configuration yet.
     fn start(ctx: &Context, sentence: &str, has_snapshots: bool) -> Self {
         ctx.set_limit(5 * CALL_TIMEOUT);
         let journal = Arc::new(Shared::new(Journal::new(sentence)));
@@ -100,10 +100,13 @@ impl Service {
             harness,
         };
         service.start_groups(&[GID_1, 2]);
-        service.store_first_config(&config(1, [GID_1; N_SHARDS]));
-        service.write(SECOND_SHARD, 14);
-        service.use_configuration();
         service
+    }
+
+    /// Lets clerks write to group 1, which has all shards in the first configuration.
+    pub(crate) fn write_first_values(&mut self) {
+        self.write(SECOND_SHARD, 14);
+        self.use_configuration();
     }
 
     /// Records that the controller could not follow a step of the case.

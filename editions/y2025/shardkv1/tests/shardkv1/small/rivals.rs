@@ -5,7 +5,7 @@ use std::fmt;
 use shardkv1::shardcfg::ShardConfig;
 
 use super::Change::Away;
-use super::{Fault, is_to_group, list_recovery_calls};
+use super::{Fault, is_any, is_to_group, list_recovery_calls};
 use crate::harness::small::{Call, Cases, Controller, Listing, Service, Stop};
 use crate::harness::small::{SECOND_SHARD, SHARD};
 
@@ -86,10 +86,6 @@ impl Rival {
         let successor = s.successor();
         s.check(&successor);
     }
-}
-
-fn is_any(_earlier: &[Call], _call: &Call) -> bool {
-    true
 }
 
 fn precedes_moves(earlier: &[Call], _call: &Call) -> bool {

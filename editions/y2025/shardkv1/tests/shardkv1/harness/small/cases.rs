@@ -13,7 +13,7 @@ use super::{Call, Service};
 /// The number of calls of one function that the cases can disturb.
 const MAX_CALLS: usize = 24;
 
-/// A position among the calls of a change or a recovery.
+/// A position among the calls of one function of a controller.
 #[derive(Clone, Copy)]
 pub(crate) struct Point {
     pub(crate) index: usize,
@@ -29,7 +29,7 @@ impl fmt::Display for Point {
     }
 }
 
-/// A case that lists the calls of a change or a recovery.
+/// A case that lists the calls of one function of a controller.
 #[derive(Clone, Copy)]
 pub(crate) struct Listing(usize);
 
@@ -47,6 +47,8 @@ pub(crate) struct Case {
     sentence: String,
     points: Vec<Point>,
     has_snapshots: bool,
+    /// Whether the steps begin with a configuration in the store, and values in group 1.
+    is_set_up: bool,
     steps: Steps,
 }
 
@@ -54,6 +56,11 @@ impl Case {
     /// Lets the groups take a snapshot after each command.
     pub(crate) fn with_snapshots(&mut self, has_snapshots: bool) {
         self.has_snapshots = has_snapshots;
+    }
+
+    /// Lets the steps begin before `init_config`.
+    pub(crate) fn with_empty_store(&mut self) {
+        self.is_set_up = false;
     }
 }
 
@@ -73,7 +80,7 @@ impl Cases {
             steps(service);
             Vec::new()
         });
-        let case = &mut self.0[listing.0];
+        let case = self.case_of(listing);
         case.points = points.to_vec();
         case
     }
@@ -85,8 +92,14 @@ impl Cases {
         steps: impl Fn(&mut Service) -> Vec<Call> + Send + Sync + 'static,
     ) -> Listing {
         let steps = Box::new(steps);
-        self.0.push(Case { sentence, points: Vec::new(), has_snapshots: false, steps });
+        let points = Vec::new();
+        self.0.push(Case { sentence, points, has_snapshots: false, is_set_up: true, steps });
         Listing(self.0.len() - 1)
+    }
+
+    /// Returns the case that lists these calls.
+    pub(crate) fn case_of(&mut self, listing: Listing) -> &mut Case {
+        &mut self.0[listing.0]
     }
 
     pub(crate) fn numbers(&self) -> Vec<usize> {
@@ -96,6 +109,10 @@ impl Cases {
     pub(crate) fn play(&self, ctx: &Context, number: usize) {
         let case = &self.0[number];
         let mut service = Service::start(ctx, &case.sentence, case.has_snapshots);
+        if case.is_set_up {
+            service.store_first_config();
+            service.write_first_values();
+        }
         let calls = (case.steps)(&mut service);
         if calls.len() > MAX_CALLS {
             ctx.warn(&format!(

@@ -65,10 +65,36 @@ impl Controllers {
 }
 
 impl Service {
-    pub(super) fn store_first_config(&mut self, first: &ShardConfig) {
-        self.wires.journal.with(|it| it.add_config(first));
+    fn first_config(&self) -> ShardConfig {
+        let first = config(1, [GID_1; N_SHARDS]);
+        self.wires.journal.with(|it| it.add_config(&first));
+        first
+    }
+
+    /// Calls `init_config` without a job, so that the report omits it.
+    pub(super) fn store_first_config(&mut self) {
+        let first = self.first_config();
         let Controller(Actor { caller, process, inner }) = self.new_controller();
-        note_caller(&caller.name, || process.run(|| inner.init_config(first)));
+        note_caller(&caller.name, || process.run(|| inner.init_config(&first)));
+    }
+
+    /// Lets a new controller run `init_config`. It pauses at `stop`, and then continues.
+    #[track_caller]
+    pub(crate) fn init_config(&mut self, stop: Stop) -> Controller {
+        let first = self.first_config();
+        let controller = self.new_controller();
+        let text = format!("init_config({})", self.name_of(&first));
+        controller.note(&format!(": {text}"));
+        let job = Job { text: format!("{}'s {text}", controller.0.caller.name), ..Job::default() };
+        let stored = first.clone();
+        controller.0.start(job, stop.clone(), move |ctrler, _| ctrler.init_config(&stored));
+        if stop != Stop::Never {
+            self.demand(&controller.0, 14);
+            self.note_stop(&controller, "pauses");
+        }
+        self.finish(&controller);
+        self.expect(&[&first]);
+        controller
     }
 
     /// Returns the controller that has stored the first configuration. Part 5A has no other.
