@@ -49,8 +49,8 @@ mod symmetric_leaders;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, Weak};
 
 use labrpc::{ClientEnd, Network};
 use labrt::time::{self, Duration};
@@ -64,6 +64,8 @@ pub use self::link::Request;
 pub use self::machine::{CrashPoint, Machine, Save};
 pub use self::randomized::{Crashes, Walk};
 pub use self::save_alarm::SaveAlarm;
+#[doc(hidden)]
+pub use self::sweep::late_copies::KeptRequests;
 pub use self::symmetric_leaders::twins;
 use crate::faults::coverage::Coverage;
 use crate::run::context::Context;
@@ -92,11 +94,15 @@ struct State {
     /// Set while the workload of systematic fault injection runs.
     workload: Shared<Option<sweep::ActiveWorkload>>,
     drop_filter: Shared<Option<DropFilter>>,
+    /// The test owns these requests, because their links refer to this state.
+    kept_requests: Shared<Weak<sweep::late_copies::RequestLog>>,
     link_count: AtomicU64,
     /// How many transitions, such as a new shard configuration, [`Faults::moved`] has signalled.
     transition_count: AtomicU64,
     /// `None` if the faults apply only to individual client ends, not to a whole test.
     save_alarm: Option<SaveAlarm>,
+    /// The servers whose saves the alarm does not count.
+    ignored_savers: Shared<Parties>,
     coverage: Coverage,
     log: Arc<Shared<Vec<Incident>>>,
 }
@@ -217,6 +223,12 @@ impl Faults {
     /// Returns the alarm that counts the saves of all machines.
     pub fn saves(&self) -> &SaveAlarm {
         self.0.save_alarm.as_ref().expect("the faults of a test have an alarm")
+    }
+
+    /// From now on, [the alarm](Self::saves) does not count the saves of these servers.
+    #[doc(hidden)]
+    pub fn ignore_saves_of(&self, servers: Parties) {
+        self.0.ignored_savers.with(|ignored| *ignored = servers);
     }
 
     fn add(&self, fault: Fault, expires_at: Duration) {

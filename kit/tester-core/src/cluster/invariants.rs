@@ -8,8 +8,18 @@ use super::Cluster;
 use super::node::Node;
 use crate::rules::monitor::{ClusterMonitor, Event, ReadView};
 use crate::rules::{Rules, replicas, violations};
+use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::sampler::StateForm;
+
+impl Context {
+    /// Compares no replicas in the clusters that the test starts from now on. The comparison
+    /// doubles the cost of a short run, so a test with many similar cases needs it in only one.
+    #[doc(hidden)]
+    pub fn skip_replica_check(&self) {
+        self.checks().defer_replica_check();
+    }
+}
 
 impl<N: Node> Cluster<N> {
     /// Checks these invariants from now on. `view` reads a server's state view. Like

@@ -147,7 +147,9 @@ impl Machine {
             faults.record_hit(if saved { Kind::CrashAfterSave } else { Kind::CrashBeforeSave });
             self.fail();
         }
-        faults.saves().count_save();
+        if !faults.0.ignored_savers.get().has(Some(self.server)) {
+            faults.saves().count_save();
+        }
         Some(result)
     }
 

@@ -76,7 +76,7 @@
 
 mod injection;
 mod injection_points;
-mod late_copies;
+pub(super) mod late_copies;
 mod order;
 mod trial;
 

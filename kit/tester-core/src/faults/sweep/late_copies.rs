@@ -1,13 +1,17 @@
-//! Redelivers the earlier requests of one RPC method at a later step of a workload.
+//! Redelivers earlier requests: those of one RPC method at a later step of a workload, or those
+//! that a test has [kept](Faults::keep_requests).
 //!
 //! A copy of a random request seldom matters: it may be a heartbeat, or go to a follower, and one
 //! method may carry all phases of a protocol. So one run repeats every distinct request.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use labrt::time::{self, Duration};
 
 use super::MAX_DURATION;
+use crate::faults::{Faults, Parties};
+use crate::run::locks::Shared;
 
 /// The time between two copies, unless they would take longer than [`MAX_BURST_TIME`] together.
 const COPY_INTERVAL: Duration = Duration::from_millis(1);
@@ -20,6 +24,45 @@ pub(in crate::faults) struct AnsweredRequest {
     pub(in crate::faults) bytes: Vec<u8>,
     /// Sends a copy, and does not wait for the reply.
     pub(in crate::faults) resend: Box<dyn FnOnce() + Send>,
+}
+
+/// The answered requests between two sets of servers. Dropping it ends the recording.
+#[doc(hidden)]
+pub struct KeptRequests(Arc<RequestLog>);
+
+pub(in crate::faults) struct RequestLog {
+    sides: [Parties; 2],
+    requests: Shared<Vec<AnsweredRequest>>,
+}
+
+impl KeptRequests {
+    /// Delivers each request of the last five seconds again. This takes at most 100 ms.
+    pub fn repeat(self) {
+        deliver(self.0.requests.with(std::mem::take));
+    }
+}
+
+impl Faults {
+    /// From now on, keeps the answered requests between these servers, in both directions.
+    #[doc(hidden)]
+    pub fn keep_requests(&self, one: Parties, other: Parties) -> KeptRequests {
+        let log = Arc::new(RequestLog { sides: [one, other], requests: Shared::default() });
+        self.0.kept_requests.with(|kept| *kept = Arc::downgrade(&log));
+        KeptRequests(log)
+    }
+
+    pub(in crate::faults) fn keep_request(
+        &self,
+        from: Option<usize>,
+        to: Option<usize>,
+        request: impl FnOnce() -> AnsweredRequest,
+    ) {
+        let Some(log) = self.0.kept_requests.with(|kept| kept.upgrade()) else { return };
+        let [one, other] = log.sides;
+        if one.has(from) && other.has(to) || other.has(from) && one.has(to) {
+            log.requests.with(|requests| requests.push(request()));
+        }
+    }
 }
 
 /// Sends the copies, newest first, so that no newer request repairs the damage of an older one.
