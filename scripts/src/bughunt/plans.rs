@@ -72,10 +72,16 @@ pub(super) fn run(
 
 /// Checks that the header has the same steps as the chapter, and the same tests for them.
 fn compare_with_chapter(root: &Path, lab: &str, plan: &Plan) -> Result<()> {
-    let name = &plan.chapter;
-    let path = root.join(chapter::FOLDER).join(format!("{name}.md"));
+    let name = plan.name();
+    let path = root.join(chapter::FOLDER).join(format!("{}.md", plan.chapter));
     let text = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
-    let written = filters_by_step(&text, lab);
+    let mut text = text.as_str();
+    if let Some(part) = &plan.part {
+        let heading = format!("A plan for part {part}");
+        let section = text.split("\n## ").find(|section| section.starts_with(&heading));
+        text = section.with_context(|| format!("{} has no section `{heading}`", plan.chapter))?;
+    }
+    let written = filters_by_step(text, lab);
     ensure!(
         written.keys().eq(plan.steps.keys()),
         "{name} has the steps {:?}, but the header has {:?}",
@@ -125,7 +131,7 @@ impl Checker {
         };
         let mut wrong = Vec::new();
         for (&number, step) in &plan.steps {
-            let name = format!("{} step {number}", plan.chapter);
+            let name = format!("{} step {number}", plan.name());
             let tests = match step {
                 Step::Passes(filters) => select(all, filters)?,
                 Step::Exempt(reason) => {

@@ -4,11 +4,13 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
 
-/// The plan of one chapter.
+/// The plan of one chapter, or of one part of it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Plan {
     /// The name of the chapter's file, without `.md`.
     pub(crate) chapter: String,
+    /// The part, such as `3A`, if the chapter has a plan for each.
+    pub(crate) part: Option<String>,
     /// What precedes the number in the switch of a step, such as `raft-before-2b`.
     prefix: String,
     /// The steps by their numbers.
@@ -25,11 +27,23 @@ pub(crate) enum Step {
 }
 
 impl Plan {
-    /// Reads `CHAPTER with PREFIX`.
+    /// Reads `CHAPTER with PREFIX` or `CHAPTER part PART with PREFIX`.
     pub(super) fn parse(line: &str) -> Result<Self> {
         let parts = line.split_once(" with ");
         let (chapter, prefix) = parts.context("the form is `CHAPTER with PREFIX`")?;
-        Ok(Plan { chapter: chapter.to_owned(), prefix: prefix.to_owned(), steps: BTreeMap::new() })
+        let (chapter, part) = match chapter.split_once(" part ") {
+            Some((chapter, part)) => (chapter.to_owned(), Some(part.to_owned())),
+            None => (chapter.to_owned(), None),
+        };
+        Ok(Plan { chapter, part, prefix: prefix.to_owned(), steps: BTreeMap::new() })
+    }
+
+    /// Returns the chapter, with the part if there is one.
+    pub(crate) fn name(&self) -> String {
+        match &self.part {
+            Some(part) => format!("{} part {part}", self.chapter),
+            None => self.chapter.clone(),
+        }
     }
 
     /// Reads `NUMBER passes FILTER...` or `NUMBER... exempt: REASON`.

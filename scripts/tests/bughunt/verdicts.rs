@@ -300,3 +300,18 @@ fn a_step_of_a_plan_needs_a_test_that_fails_before_it_and_passes_after_it() {
         assert!(stderr.contains(error), "{stderr}");
     }
 }
+
+#[test]
+fn a_plan_for_one_part_reads_only_the_section_of_that_part() {
+    let header = "Plan: vote part 2A with before-\nStep: 1 passes votes_X\n";
+    let sandbox = sandbox(&[("rules/vote", "as labelled", header, HALF_FINISHED_CODE)]);
+    let plan = |part, test| {
+        format!("\n## A plan for part {part}\n\n**Step 1: a.** Run `cargo test -p raft {test}`.\n")
+    };
+    sandbox.write("book/src/labs/vote.md", &plan("2B", "other_X"));
+    let stderr = sandbox.run(2, "--plans").stderr;
+    assert!(stderr.contains("vote has no section `A plan for part 2A`"), "{stderr}");
+    sandbox.write("book/src/labs/vote.md", &(plan("2A", "votes_X") + &plan("2B", "other_X")));
+    let stdout = sandbox.run(0, "--plans").stdout;
+    assert!(stdout.contains("| vote part 2A step 1 | votes_X fails | 1 of 1 pass |"), "{stdout}");
+}
