@@ -46,7 +46,7 @@ fn idle_commit_X() {
         }
         ctx.explain(format!(
             "S0 has led for 10 s since the loss, so the servers must apply {last} even if no \
-             command follows (rules 5 and 16 of book/src/labs/raft-2b.md)"
+             command follows (rules 5, 11 and 16 of book/src/labs/raft-2b.md)"
         ));
         for server in 0..3 {
             script.play(&format!("expect S{server} applied {}", commands.join(" ")));

@@ -92,6 +92,7 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     );
     if order(request, reply, present) != order(0, case.0, case.1) {
         ctx.warn(&format!("{situation}. The test has aimed at a different order of these terms"));
+        ctx.cut_case_short("the terms had a different order");
     }
     ctx.explain(situation);
 

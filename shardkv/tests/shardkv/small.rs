@@ -15,14 +15,14 @@ use tester::{Context, Net};
 
 use crate::harness::{Harness, KEYS, Table, gid, ms, reference};
 
-/// The last save that a case can name. Our solutions make fewer than half as many.
+/// The last save that a case can name. Our solutions make about a third as many.
 const MAX_SAVES: u64 = 240;
 
 /// A fault lasts much longer than a step of a handover, so it need not begin at every save.
 const SAVES_PER_FAULT: u64 = 4;
 
-/// How long a fault of the network lasts.
-const FAULT_DURATION: Duration = ms(1000);
+/// The longest time that a fault of the network lasts.
+const MAX_FAULT_DURATION: Duration = ms(5000);
 
 /// The longest delay of a message during such a fault.
 const MAX_DELAY: Duration = ms(400);
@@ -83,6 +83,7 @@ fn small_copies_X() {
 
 /// Plays one case. Its only deadline is the time limit of a test (rule 27).
 fn play(ctx: &Context, case: Case) {
+    // The longer tests compare the replicas during faults.
     if case.is_some() {
         ctx.skip_replica_check();
     }
@@ -136,9 +137,15 @@ fn schedule(
             Event::Crash(g) => faults.inject(Kind::Crash.of(groups[g]), Duration::ZERO),
             Event::Network(kind, g) => {
                 let fault = kind.of(groups[g]).against(groups[1 - g]).up_to(MAX_DELAY);
-                faults.inject(fault, FAULT_DURATION);
+                // The fault must last into the next change, which comes later if the groups poll
+                // less often. Their run has then taken longer so far too.
+                faults.inject(fault, context.elapsed().min(MAX_FAULT_DURATION));
             }
-            Event::Copies => context.step("faults", event.to_string(), || requests.repeat()),
+            Event::Copies => {
+                if !context.step("faults", event.to_string(), || requests.repeat()) {
+                    context.cut_case_short("some requests were too old to arrive again");
+                }
+            }
         }
         if save + SAVES_PER_FAULT > MAX_SAVES {
             context.warn(&format!("the cases disturb only the groups' first {MAX_SAVES} saves"));

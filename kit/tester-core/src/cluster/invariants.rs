@@ -14,7 +14,7 @@ use crate::run::sampler::StateForm;
 
 impl Context {
     /// Compares no replicas in the clusters that the test starts from now on. The comparison
-    /// doubles the cost of a short run, so a test with many similar cases needs it in only one.
+    /// doubles the cost of a short run. A replay omits it too, so that it fails at the same check.
     #[doc(hidden)]
     pub fn skip_replica_check(&self) {
         self.checks().defer_replica_check();

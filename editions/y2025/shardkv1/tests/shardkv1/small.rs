@@ -141,6 +141,7 @@ fn small_moves_X() {
             add_slow_moves(&mut cases, change, &pauses, true);
         }
     }
+    // These come last, so that a report blames `init_config` only if the changes work.
     add_first_configs(&mut cases);
     test_cases("Test: small cases, a slow controller", cases.numbers(), move |ctx, number| {
         ctx.checks_rules("shardkv1:1,2,3,4,8,14,15,17");

@@ -37,8 +37,12 @@ pub(in crate::faults) struct RequestLog {
 
 impl KeptRequests {
     /// Delivers each request of the last five seconds again. This takes at most 100 ms.
-    pub fn repeat(self) {
-        deliver(self.0.requests.with(std::mem::take));
+    /// Returns `false` if it has left out an older request.
+    pub fn repeat(self) -> bool {
+        let requests = self.0.requests.with(std::mem::take);
+        let are_recent = requests.iter().all(|request| is_recent(request.time));
+        deliver(requests);
+        are_recent
     }
 }
 
@@ -65,14 +69,18 @@ impl Faults {
     }
 }
 
+/// Returns whether a copy would be younger than [`MAX_DURATION`] on arrival. The chapters only say
+/// that a copy can arrive "seconds later", so a correct server may forget an old request.
+fn is_recent(answered_at: Duration) -> bool {
+    time::peek() + MAX_BURST_TIME < answered_at + MAX_DURATION
+}
+
 /// Sends the copies, newest first, so that no newer request repairs the damage of an older one.
 pub(super) fn deliver(requests: Vec<AnsweredRequest>) {
     let mut seen = BTreeSet::new();
     let mut copies = Vec::new();
     for AnsweredRequest { time, to, bytes, resend } in requests.into_iter().rev() {
-        // Skip requests that would be older than `MAX_DURATION` on arrival. The chapters only say
-        // that a copy can arrive "seconds later", so a correct server may forget an old request.
-        if time::peek() + MAX_BURST_TIME < time + MAX_DURATION && seen.insert((to, bytes)) {
+        if is_recent(time) && seen.insert((to, bytes)) {
             copies.push(resend);
         }
     }

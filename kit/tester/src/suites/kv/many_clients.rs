@@ -18,7 +18,7 @@ const CLIENT_COUNT: usize = 1100;
 const READER_COUNT: usize = 10;
 
 const LOST_PUT_HINT: &str = "if two clerks have the same id, the servers take the put of one for a \
-                             retry of the other's; search the run for the id with LAB_GREP";
+                             retry of the other's; LAB_GREP with the put's id finds both";
 
 /// How long the test waits for the next reply to any client of the crowd. If the servers
 /// cannot keep up with the retries, their logs grow fast, and so does the CPU time of the run.
@@ -28,8 +28,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// whether the servers keep up with the retries.
 const MAX_REAL_CONCURRENCY: usize = 50;
 
-/// Runs many clients that put one key each, while a few others keep using the same keys. The servers
-/// must execute each put, and still recognise late duplicates of those few clients' requests.
+/// Runs many clients that put one key each, while a few others keep using keys of their own. The
+/// servers must execute each put, and still recognise late duplicates of those few clients' requests.
 ///
 /// # Panics
 ///
