@@ -129,7 +129,9 @@ fn schedule(
     let groups = [0, 1].map(|g| parties(h.group(g)));
     let requests = faults.keep_requests(groups[0], groups[1]);
     let has_begun = Arc::new(AtomicBool::new(false));
-    let (context, faults, begun) = (ctx.clone(), faults.clone(), Arc::clone(&has_begun));
+    let context = ctx.clone();
+    let faults = faults.clone();
+    let begun = Arc::clone(&has_begun);
     ctx.spawn("faults", move || {
         faults.saves().wait_for_save(save, Duration::MAX);
         begun.store(true, Ordering::Relaxed);
