@@ -25,7 +25,7 @@ const SAVES_PER_FAULT: u64 = 4;
 const MAX_FAULT_DURATION: Duration = ms(5000);
 
 /// The longest delay of a message during such a fault.
-const MAX_DELAY: Duration = ms(400);
+const MAX_DELAY: Duration = ms(200);
 
 #[derive(Clone, Copy)]
 enum Event {
@@ -138,10 +138,15 @@ fn schedule(
         match event {
             Event::Crash(g) => faults.inject(Kind::Crash.of(groups[g]), Duration::ZERO),
             Event::Network(kind, g) => {
-                let fault = kind.of(groups[g]).against(groups[1 - g]).up_to(MAX_DELAY);
-                // The fault must last into the next change, which comes later if the groups poll
-                // less often. Their run has then taken longer so far too.
-                faults.inject(fault, context.elapsed().min(MAX_FAULT_DURATION));
+                let fault = |kind: Kind| kind.of(groups[g]).against(groups[1 - g]).up_to(MAX_DELAY);
+                // The fault must last for some retries in the next change. That comes later if the
+                // groups poll less often, and then their run has taken longer so far too.
+                let duration = (context.elapsed() + ms(1000)).min(MAX_FAULT_DURATION);
+                faults.inject(fault(kind), duration);
+                // A slow retry is still on its way when the other group begins the next handover.
+                if kind == Kind::LostReplies {
+                    faults.inject(fault(Kind::SlowRequests), duration);
+                }
             }
             Event::Copies => {
                 if !context.step("faults", event.to_string(), || requests.repeat()) {
