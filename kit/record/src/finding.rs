@@ -170,7 +170,7 @@ pub struct Finding {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_linux: bool,
-    /// The writes that certainly explain a wrong result, the most important first.
+    /// The writes that explain a wrong result, the most important first.
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub writes: Vec<SuspectWrite>,
@@ -215,6 +215,9 @@ pub enum WriteRole {
     /// The result has its effect, although it returned an error.
     #[doc(hidden)]
     Rejected,
+    /// It has written a key of the result. The check does not know whether it is at fault.
+    #[doc(hidden)]
+    Involved,
 }
 
 /// An invariant violation, and the step that caused it.
@@ -289,6 +292,14 @@ impl Finding {
     /// Adds the key.
     pub fn key(self, key: impl Display) -> Self {
         Finding { key: Some(key.to_string()), ..self }
+    }
+
+    /// Adds [involved](WriteRole::Involved) writes, each with the time of its call and its text.
+    #[doc(hidden)]
+    pub fn writes(self, writes: &[(i64, String)]) -> Self {
+        let new =
+            |(call, text): &(i64, String)| SuspectWrite::new(*call, text, WriteRole::Involved);
+        Finding { writes: writes.iter().map(new).collect(), ..self }
     }
 
     /// Adds the right value.

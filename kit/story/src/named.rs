@@ -1,7 +1,7 @@
 //! Finds the steps that a failed check names. A report shows all of them, whatever their length.
 
 use record::description::Change;
-use record::{Breach, FailureKind, Finding};
+use record::{Breach, FailureKind, Finding, WriteRole};
 
 use crate::evidence;
 use crate::heuristics::{self, Counter};
@@ -12,6 +12,9 @@ use crate::{key_history, payload};
 
 /// A command changes a few fields of a replica, but a snapshot may change all.
 const MAX_REPLICA_CHANGES: usize = 4;
+
+/// Three requests suffice to show that a write was repeated.
+const MAX_WRITE_REQUESTS: usize = 3;
 
 #[derive(Default)]
 pub(crate) struct Named {
@@ -48,6 +51,11 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
     } else if let Some(term) = finding.term {
         named.add_term(run, finding, term);
     }
+    if let Some(key) = &finding.key {
+        for write in finding.writes.iter().filter(|it| it.role == WriteRole::Involved) {
+            named.add_requests(run, write.call as u64, key);
+        }
+    }
     named.is_complete &= !named.steps.is_empty();
     if named.is_complete {
         // A stall elsewhere only delays a message, which excuses no server.
@@ -64,6 +72,16 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
 impl Named {
     fn add_all(&mut self, scored: Vec<Candidate>) {
         self.steps.extend(scored.into_iter().map(|(step, _)| step));
+    }
+
+    /// Adds the last requests for a key that were not rejected, of the operation that began then.
+    fn add_requests(&mut self, run: &Run, start: u64, key: &str) {
+        let mut requests = Vec::from_iter(before(run, usize::MAX));
+        requests.retain(|&it| run[it].kind == Kind::Arrival && run[it].is_client_call());
+        requests.retain(|&it| run.operation_of(it).is_some_and(|own| run[own].t == start));
+        requests.retain(|&it| payload::mentions(&run[it].text, key));
+        requests.retain(|&it| run[it].reply.as_deref().and_then(crate::refusal).is_none());
+        self.steps.extend(requests.into_iter().take(MAX_WRITE_REQUESTS));
     }
 
     /// Adds the last step before the step `end` that makes such a change on a server.

@@ -505,3 +505,22 @@ fn a_panic_after_a_refused_write_shows_the_other_writer() {
     let texts = ["3 of 5 steps", r#"["k", 1]"#, r#"["k", 4]"#];
     run.assert_shows(&Finding::new(FailureKind::Panic), &texts);
 }
+
+#[test]
+fn an_involved_write_shows_each_request_that_was_not_rejected() {
+    let mut run = TraceBuilder::new();
+    run.add(None, json!({"kind": "operation", "text": "a swap"}));
+    let start = run.t as i64;
+    for reply in [r#"{"Ok":"once"}"#, r#"{"Err":"Locked"}"#, r#"{"Ok":"twice"}"#] {
+        run.call(None, 0, r#"Db.Run {"swap":["k","l"]}"#, reply);
+    }
+    // These steps are later and mention the key, so they would fill the report.
+    for number in 0..30 {
+        run.add(None, json!({"kind": "operation", "text": "a read"}));
+        run.call(None, 0, &format!(r#"Db.Read{number} {{"name":"k"}}"#), r#"{"Ok":"x"}"#);
+    }
+    let finding = Finding::new(FailureKind::WrongResult).key("k");
+    let summary = Told::new(run.steps, &finding.writes(&[(start, "a swap".to_owned())]));
+    let text = story::lines(&summary.story, Length::Core).join("\n");
+    assert!(text.contains("once") && text.contains("twice") && !text.contains("Locked"), "{text}");
+}

@@ -58,7 +58,9 @@ impl Context {
         labrt::set_test_limit(Some(limit));
     }
 
-    pub(crate) fn limit(&self) -> Duration {
+    /// The current time limit of this test.
+    #[doc(hidden)]
+    pub fn limit(&self) -> Duration {
         self.time_limit().with(|limit| limit.current())
     }
 
