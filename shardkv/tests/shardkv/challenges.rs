@@ -7,7 +7,9 @@ use labrt::thread::sleep;
 use tester::kv::Client;
 use tester::{Context, Net, SaveAlarm, ensure};
 
-use crate::harness::{Harness, KEYS, KvClerk, MakeServer, Table, ms, reference, servers};
+use crate::harness::{
+    Harness, KEYS, KvClerk, MakeServer, TIME_PER_CONFIG, Table, ms, reference, servers,
+};
 
 /// Groups delete the shards that they hand over, and delete them from the saved
 /// state too.
@@ -19,7 +21,7 @@ fn challenge_1_delete_4B() {
 }
 
 pub(crate) fn challenge_1_delete(ctx: &Context, make: MakeServer) {
-    delete_while(ctx, make, |_| {});
+    delete_while(ctx, make, |_| {}, |_| {});
 }
 
 /// Groups delete the shards that they hand over, even if groups crash during
@@ -27,22 +29,33 @@ pub(crate) fn challenge_1_delete(ctx: &Context, make: MakeServer) {
 #[test]
 fn deletion_with_crashes_X() {
     tester::test("Test: shard deletion with crashes", |ctx| {
-        ctx.checks_rules("shardkv:9,8");
+        ctx.checks_rules("shardkv:9,8,17");
         let saves = SaveAlarm::new();
-        delete_while(ctx, saves.watch(reference()), |h| {
+        let crash = |h: &Harness| {
             for _ in 0..2 {
                 saves.wait_for_save(labrt::rng().between(1, 40), ms(300));
                 let g = labrt::rng().below(3) as usize;
                 h.shutdown_group(g);
                 h.start_group(g);
             }
-        });
+        };
+        // A successful get does not prove that the groups have caught up (rule 17).
+        let catch_up = |h: &Harness| {
+            let earlier_changes = h.ctrler().config().num as u32 - 1;
+            sleep(ms(10_000) + TIME_PER_CONFIG * earlier_changes);
+        };
+        delete_while(ctx, saves.watch(reference()), crash, catch_up);
     });
 }
 
 /// Moves shards back and forth, and checks how much the groups save in the end.
-/// `disturb` runs during the changes.
-fn delete_while(ctx: &Context, make: MakeServer, disturb: impl Fn(&Harness)) {
+/// `disturb` runs during the changes, and `catch_up` before the last one.
+fn delete_while(
+    ctx: &Context,
+    make: MakeServer,
+    disturb: impl Fn(&Harness),
+    catch_up: impl Fn(&Harness),
+) {
     /// The number of characters in a value.
     const LENGTH: usize = 1000;
     /// How many keys there are. The test reads the first three of them between
@@ -71,6 +84,7 @@ fn delete_while(ctx: &Context, make: MakeServer, disturb: impl Fn(&Harness)) {
         check_some();
     }
     h.ctrler().join(&[1]);
+    catch_up(&h);
     h.ctrler().join(&[2]);
     for _ in 0..3 {
         sleep(ms(1000));

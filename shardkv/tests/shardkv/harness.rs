@@ -45,6 +45,7 @@ mod nodes;
 use std::sync::Arc;
 
 use labrt::sync::Mutex;
+use labrt::time::Duration;
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use tester::kv::Client;
 pub(crate) use tester::ms;
@@ -58,6 +59,9 @@ pub(crate) use nodes::{CtrlerNode, KvClerk, reference};
 
 /// How many keys most tests use: "0", "1", ... Each shard has one of them.
 pub(crate) const KEYS: usize = 10;
+
+/// The extra time for each earlier change that the groups may not have completed (rule 17).
+pub(crate) const TIME_PER_CONFIG: Duration = Duration::from_secs(1);
 
 /// How many groups the course's tests have.
 const GROUPS: usize = 3;
