@@ -15,7 +15,7 @@ use shardctrler::N_SHARDS;
 use shardtxn::Values;
 use tester::{Amount, Helper, ensure_eq, fail};
 
-use crate::harness::{Call, Calls, Client, Harness, key, number};
+use crate::harness::{Call, Calls, Client, Harness, WRONG_VALUE_HINT, key, number};
 
 /// The balance of each account in the beginning.
 const BALANCE: u64 = 100;
@@ -61,13 +61,20 @@ impl Bank {
         for (account, change) in self.clients.into_iter().flat_map(Helper::join) {
             *expected.get_mut(&account).expect("an account of the bank") += change;
         }
-        let balances = balances(&h.client(), &self.accounts);
+        let client = h.client();
+        let balances = balances(&client, &self.accounts);
         let balances: BTreeMap<_, _> =
             balances.into_iter().map(|(account, balance)| (account, balance as i64)).collect();
+        let mut wrong = Vec::from_iter(self.accounts.iter().map(String::as_str));
+        wrong.retain(|&account| balances[account] != expected[account]);
         ensure_eq!(
             balances,
             expected,
-            WrongResult,
+            WrongResult {
+                key: wrong[0],
+                writes: client.describe_writes(&wrong),
+                hint: WRONG_VALUE_HINT
+            },
             "the final balances differ from those that the replies to all transfers imply"
         );
     }
@@ -76,14 +83,14 @@ impl Bank {
 /// Returns the balances of all accounts.
 fn balances(client: &Client, accounts: &[String]) -> BTreeMap<String, u64> {
     let read = client.make(Call::MultiGet(accounts.to_vec()));
-    accounts.iter().map(|account| (account.clone(), balance(&read, account))).collect()
+    accounts.iter().map(|account| (account.clone(), balance(client, &read, account))).collect()
 }
 
 /// Returns the balance of an account that a transaction has read.
-fn balance(read: &Values, account: &str) -> u64 {
+fn balance(client: &Client, read: &Values, account: &str) -> u64 {
     let Some(value) = read.get(account) else {
         fail!(
-            WrongResult { key: account },
+            WrongResult { key: account, writes: client.describe_writes(&[account]) },
             "rule 2 is broken: a transaction finds no key {account:?}, but a put of it had returned"
         );
     };
@@ -94,10 +101,11 @@ fn balance(read: &Values, account: &str) -> u64 {
 fn check_sum(client: &Client, accounts: &[String]) {
     let balances = balances(client, accounts);
     let sum: u64 = balances.values().sum();
+    let keys = Vec::from_iter(accounts.iter().map(String::as_str));
     ensure_eq!(
         sum,
         BALANCE * accounts.len() as u64,
-        WrongResult,
+        WrongResult { writes: client.describe_writes(&keys) },
         "the sum of the balances that multi_get returns, {balances:?}"
     );
 }
@@ -109,7 +117,7 @@ fn transfer(client: &Client, accounts: &[String], changes: &mut BTreeMap<String,
     let to = (from + rng.between(1, accounts.len() as u64 - 1) as usize) % accounts.len();
     let (from, to, amount) = (&accounts[from], &accounts[to], rng.between(1, BALANCE));
     let before = client.make(Call::Transfer(from.clone(), to.clone(), amount));
-    let [funds, _] = [from, to].map(|account| balance(&before, account));
+    let [funds, _] = [from, to].map(|account| balance(client, &before, account));
     if funds >= amount {
         *changes.entry(from.clone()).or_default() -= amount as i64;
         *changes.entry(to.clone()).or_default() += amount as i64;

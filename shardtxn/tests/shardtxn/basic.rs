@@ -100,7 +100,7 @@ fn put_get_isolation_T() {
                     ensure_eq!(
                         read.get(&a),
                         read.get(&b),
-                        WrongResult { key: a },
+                        WrongResult { key: a, writes: client.describe_writes(&[&a, &b]) },
                         "multi_get sees only a part of a multi_put that gives {a:?} and {b:?} the \
                          same value; the value of {a:?}"
                     );
@@ -117,7 +117,7 @@ fn put_get_isolation_T() {
             ensure_eq!(
                 read.get(key).map(String::as_str),
                 Some("kept"),
-                WrongResult { key },
+                WrongResult { key, writes: owner.describe_writes(&[key]) },
                 "rule 2: the value of {key:?} after a restart from a snapshot"
             );
         }

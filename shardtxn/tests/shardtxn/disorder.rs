@@ -1,9 +1,13 @@
 //! Tests transactions with delayed messages, moving shards and partitioned groups.
 
+use std::sync::Arc;
+
 use labrpc::Latency;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardctrler::N_SHARDS;
+use tester::clients::parties;
+use tester::faults::{Faults, Kind};
 use tester::{Amount, Helper, Net, ensure, ensure_eq};
 
 use crate::bank::Bank;
@@ -62,7 +66,9 @@ fn leave_under_load_X() {
     tester::test("Test: a group leaves although its keys are always locked", |ctx| {
         ctx.checks_rules("shardtxn:8");
         let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        let reader = Arc::new(h.client());
         for leaving in [0, 1] {
+            h.let_groups_catch_up();
             let shards = h.shards_of_all_groups();
             h.network().set_latency(Latency::round_trip(ms(20), ms(30)));
             let end = Instant::now() + Duration::from_secs(5);
@@ -74,10 +80,7 @@ fn leave_under_load_X() {
                 }
             });
             sleep(ms(500));
-            h.leave(&[leaving]);
-            sleep(ms(3000));
-            // The group has handed over its shards, so nobody needs it any more.
-            h.shutdown_group(leaving);
+            h.check_leave(leaving, ms(3000), &reader);
             clients.into_iter().for_each(Helper::join);
             h.network().set_latency(Latency::default());
             h.start_group(leaving);
@@ -108,11 +111,16 @@ fn flipping_values_X() {
                         client.put(key, "0");
                     }
                 } else {
-                    let read = client.multi_get(&Vec::from_iter(keys.iter().map(|key| &**key)));
+                    let keys = Vec::from_iter(keys.iter().map(|key| &**key));
+                    let read = client.multi_get(&keys);
                     let ones = read.values().filter(|value| *value == "1").count();
                     ensure!(
                         ones <= 1,
-                        WrongResult { found: read },
+                        WrongResult {
+                            key: keys[0],
+                            found: read,
+                            writes: client.describe_writes(&keys)
+                        },
                         "multi_get returned {read:?}, but at most one key has the value \"1\" at \
                          any time"
                     );
@@ -155,7 +163,12 @@ fn single_reads_X() {
                     let found = read.get(key).and_then(|value| value.parse().ok()).unwrap_or(0);
                     ensure!(
                         found >= newest,
-                        WrongResult { key, expected: newest, found },
+                        WrongResult {
+                            key,
+                            expected: newest,
+                            found,
+                            writes: client.describe_writes(&[key]),
+                        },
                         "get({key:?}) sees transaction {found}, but an earlier get has seen the \
                          newer transaction {newest}"
                     );
@@ -171,7 +184,7 @@ fn single_reads_X() {
                 ensure_eq!(
                     read[key],
                     value,
-                    WrongResult { key },
+                    WrongResult { key, writes: client.describe_writes(&[key]) },
                     "get({key:?}) after multi_put has returned"
                 );
             }
@@ -180,8 +193,49 @@ fn single_reads_X() {
     });
 }
 
+/// Two transactions begin in different groups, and each locks a key that the other needs. So one
+/// of them must abort.
+#[test]
+fn crossed_locks_X() {
+    tester::test("Test: two transactions need each other's locks", |ctx| {
+        ctx.checks_rules("shardtxn:5,6,1,19");
+        const DELAY_MS: u64 = 300;
+        let faults = Faults::new(ctx);
+        let h = Harness::joined(ctx, reference(), Net::Reliable, Shape::groups(2));
+        (0..5).for_each(|shard| h.move_shard(shard, shard % 2));
+        h.let_groups_catch_up();
+        // The coordinators differ, whether they own the lowest shard or the highest one.
+        let [k0, k1, k2, k3, k4] = [0, 1, 2, 3, 4].map(|shard| key(shard, "k"));
+        let own = key(1, "own");
+        let writers = [([&k0, &k1, &k2, &k4], "outer"), ([&own, &k1, &k2, &k3], "inner")];
+        let writers = writers.map(|(keys, value)| {
+            let client = h.client();
+            client.multi_get(&[&k0, &k1]);
+            (client, Call::MultiPut(keys.map(|key| (key.clone(), value.to_owned())).into()))
+        });
+
+        // The groups' first requests to each other arrive together, at the next multiple of the
+        // delay. By then, each coordinator has locked its own keys.
+        sleep(ms(4 * DELAY_MS - labrt::time::peek().as_millis() as u64 % DELAY_MS));
+        for g in [0, 1] {
+            let burst = Kind::Bursts.of(parties(h.group(g))).against(parties(h.group(1 - g)));
+            faults.inject(burst.up_to(ms(DELAY_MS)), ms(DELAY_MS));
+        }
+        ctx.hint_if_stuck("each transaction may hold a lock that the other needs; one must abort");
+        let writers = writers.map(|(client, call)| ctx.spawn("writer", move || client.make(call)));
+        writers.into_iter().for_each(|writer| drop(writer.join()));
+
+        let client = h.client();
+        let [outer, inner] = [Some("outer"), Some("inner")];
+        client.check(&[(&k0, outer), (&k4, outer), (&own, inner), (&k3, inner)]);
+        let read = client.multi_get(&[&k1]);
+        let last = if read.get(&k1).map(String::as_str) == outer { outer } else { inner };
+        client.check(&[(&k1, last), (&k2, last)]);
+    });
+}
+
 /// A group cannot reach the others for some time. Meanwhile clients can use the other
-/// groups, except for the keys that the lost group has locked there.
+/// groups, except for the keys of the transactions that need the lost group.
 #[test]
 fn cut_off_group_X() {
     tester::test("Test: a group is cut off", |ctx| {

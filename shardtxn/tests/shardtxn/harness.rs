@@ -39,21 +39,29 @@
 
 mod calls;
 mod nodes;
+mod writes;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use labrt::thread::sleep;
+use labrt::time::{Duration, Instant};
 use shardctrler::{Clerk as Ctrler, Config, N_SHARDS};
 use shardtxn::Clerk;
+use tester::faults::CALL_TIMEOUT;
 pub(crate) use tester::ms;
 use tester::sharded::Groups;
 pub(crate) use tester::sharded::{MakeServer, gid};
-use tester::{Amount, Cluster, Columns, Context, Helper, Net};
+use tester::{Amount, Cluster, Columns, Context, Helper, Net, ensure, wait_for};
 
 pub(crate) use calls::{Call, Calls, Client, TxnCalls, functions, number};
 use nodes::CtrlerNode;
 pub(crate) use nodes::reference;
+pub(crate) use writes::WRONG_VALUE_HINT;
+
+/// How long the groups may take for each configuration that they are behind (rule 8).
+const TIME_PER_CONFIG: Duration = Duration::from_secs(1);
 
 /// Returns a key of this shard. Keys with different names are different.
 pub(crate) fn key(shard: usize, name: &str) -> String {
@@ -85,6 +93,8 @@ pub(crate) struct Harness {
     clerks: tester::clients::Harness<CtrlerNode, Clerk, TxnCalls>,
     /// The clerk for joins, leaves and moves.
     admin: Arc<Ctrler>,
+    /// The number of the last configuration for which the groups have had their time.
+    awaited_config: AtomicU64,
 }
 
 impl Harness {
@@ -103,7 +113,7 @@ impl Harness {
         let clerk = move |ends| Clerk::new(ends, links.make_end());
         let clerks = tester::clients::Harness::new(ctrler, clerk);
         groups.network().set_reliable(net == Net::Reliable);
-        Harness { groups, clerks, admin }
+        Harness { groups, clerks, admin, awaited_config: AtomicU64::new(0) }
     }
 
     /// Starts a system as [`new`](Self::new) does, and makes all groups join.
@@ -180,24 +190,65 @@ impl Harness {
     /// client may make calls.
     #[track_caller]
     pub(crate) fn check_no_locks(&self) {
-        let client = self.client();
-        let everywhere = Vec::from_iter((0..N_SHARDS).map(|shard| key(shard, "account")));
-        for key in &everywhere {
-            client.append(key, "!");
+        let client = Arc::new(self.client());
+        for shard in 0..N_SHARDS {
+            client.append(&key(shard, "account"), "!");
         }
         // A group cannot hand over a shard with a locked key. So each group leaves once, and
         // is then down.
         self.join_all();
         for g in 0..self.count() {
-            self.leave(&[g]);
-            sleep(ms(2000));
-            self.shutdown_group(g);
-            client.multi_get(&Vec::from_iter(everywhere.iter().map(String::as_str)));
+            self.let_groups_catch_up();
+            self.check_leave(g, ms(2000), &client);
             self.start_group(g);
             self.join(&[g]);
         }
         #[cfg(feature = "fixtures")]
         crate::state::check_quiet(self);
+    }
+
+    /// Gives the groups time for each configuration that they may not have executed yet. Call this
+    /// after the faults have ended, and before a change that has a deadline.
+    ///
+    /// A successful call does not prove that a group has caught up, because the group may have
+    /// owned the same shard in an older configuration.
+    #[track_caller]
+    pub(crate) fn let_groups_catch_up(&self) {
+        let newest = self.config().num;
+        let pending = newest - self.awaited_config.swap(newest, Relaxed);
+        let pause = TIME_PER_CONFIG * pending as u32;
+        let ctx = self.ctrler().context();
+        let needed = Duration::from_secs(ctx.elapsed().as_secs()) + pause + 2 * CALL_TIMEOUT;
+        ctx.set_limit(ctx.limit().max(needed));
+        for group in self.groups() {
+            wait_for("a leader", CALL_TIMEOUT, || group.leader());
+        }
+        sleep(pause);
+    }
+
+    /// Makes group `g` leave, and shuts it down after `time`. Fails unless `client` can then read
+    /// all shards. The groups must have [caught up](Self::let_groups_catch_up).
+    #[track_caller]
+    pub(crate) fn check_leave(&self, g: usize, time: Duration, client: &Arc<Client>) {
+        self.leave(&[g]);
+        sleep(time);
+        self.shutdown_group(g);
+        let client = Arc::clone(client);
+        let keys = Vec::from_iter((0..N_SHARDS).map(|shard| key(shard, "account")));
+        let read = move || client.make(Call::MultiGet(keys));
+        let reader = self.ctrler().context().spawn("reader", read);
+        let deadline = Instant::now() + CALL_TIMEOUT;
+        while !reader.is_finished() {
+            ensure!(
+                Instant::now() < deadline,
+                NoProgress { hint: "a lock that is never released keeps its shard (rule 5)" },
+                "rule 8: group {} had {time:?} after its leave to hand over its shards, and then \
+                 the test shut it down. A read of all shards has since waited {CALL_TIMEOUT:?}",
+                gid(g)
+            );
+            sleep(ms(10));
+        }
+        reader.join();
     }
 
     /// Makes all groups join that are not present.

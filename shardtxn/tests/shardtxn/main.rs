@@ -33,6 +33,7 @@ mod repeated;
 mod replicas;
 mod restores;
 mod search;
+mod small;
 #[cfg(feature = "fixtures")]
 mod state;
 mod sweeps;
@@ -40,4 +41,4 @@ mod sweeps;
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 27)];
+tester::parts![("T", 12), ("X", 32)];

@@ -60,6 +60,7 @@ fn refusals_X() {
             }
         }
         h.check_no_locks();
+        h.let_groups_catch_up();
         h.leave(&[0, 1]);
         // A group serves its shards until it learns that it has left.
         tester::wait_for("a refusal without groups", Duration::from_secs(5), || {

@@ -119,11 +119,17 @@ fn random_search(ctx: &Context, make: MakeServer, servers: usize) {
         h.leave(&[0]);
         writer.join();
         let seen = reader.join();
+        let client = h.client();
         ensure!(
             seen.is_empty() || seen == ["X", "Y"],
-            WrongResult { expected: ["X", "Y"], found: seen },
+            WrongResult {
+                key: keys[0],
+                expected: ["X", "Y"],
+                found: seen,
+                writes: client.describe_writes(&[&keys[0], &keys[1]]),
+            },
             "multi_get during a multi_put returns {seen:?}, expected both values (X and Y) or none"
         );
-        h.client().check(&[(&keys[0], Some("X")), (&keys[1], Some("Y"))]);
+        client.check(&[(&keys[0], Some("X")), (&keys[1], Some("Y"))]);
     });
 }

@@ -9,6 +9,8 @@ use shardtxn::{Clerk, Function, Functions, Values, Writes};
 use tester::clients::{CheckedPage, Frame};
 use tester::{ensure_eq, fail};
 
+use super::writes::{self, WRONG_VALUE_HINT, Write};
+
 /// A client of the service. After `record_as`, the test's history has the
 /// client's calls, and must be linearizable.
 pub(crate) type Client = tester::clients::Client<Clerk, TxnCalls>;
@@ -107,17 +109,37 @@ pub(crate) trait Calls {
         let read = self.multi_get(&keys);
         let found: Vec<_> =
             keys.iter().map(|&key| (key, read.get(key).map(String::as_str))).collect();
-        ensure_eq!(found, expected, WrongResult, "the result of multi_get");
+        let wrong = found.iter().zip(expected).filter(|(found, expected)| found != expected);
+        let wrong = Vec::from_iter(wrong.map(|(&(key, _), _)| key));
+        if let Some(key) = wrong.first() {
+            let writes = self.describe_writes(&wrong);
+            ensure_eq!(
+                found,
+                expected,
+                WrongResult { key, writes, hint: WRONG_VALUE_HINT },
+                "the result of multi_get"
+            );
+        }
+    }
+
+    /// Makes the report list the calls that wrote these keys, if they are known. Use it as the
+    /// field `writes` of a check, which is evaluated only if the check fails.
+    fn describe_writes(&self, _keys: &[&str]) -> Vec<(i64, String)> {
+        Vec::new()
     }
 }
 
 impl Calls for Client {
     fn make(&self, call: Call) -> Values {
         let recorded = self.begin(format_args!("{call:?}"));
-        let read = execute(self.clerk(), &call);
+        let read = writes::remember(self, &call, || execute(self.clerk(), &call));
         self.done(&Shown(&read));
         recorded.end(|_| (call, read.clone()));
         read
+    }
+
+    fn describe_writes(&self, keys: &[&str]) -> Vec<(i64, String)> {
+        writes::describe(self, keys)
     }
 }
 
@@ -167,7 +189,10 @@ impl fmt::Display for Shown<'_> {
 /// The history of the calls. A call can use several keys, so the history cannot be
 /// split by key, and must be short.
 #[derive(Default)]
-pub(crate) struct TxnCalls;
+pub(crate) struct TxnCalls {
+    /// The writes of all clients, also of those that the history does not record.
+    pub(super) writes: Vec<Write>,
+}
 
 impl tester::clients::Calls for TxnCalls {
     type Input = Call;
