@@ -194,6 +194,10 @@ pub(crate) struct TxnCalls {
     pub(super) writes: Vec<Write>,
 }
 
+/// Hidden tests may use this name as a value, as for a unit struct.
+#[allow(dead_code, non_upper_case_globals, reason = "only hidden tests use it")]
+pub(crate) const TxnCalls: TxnCalls = TxnCalls { writes: Vec::new() };
+
 impl tester::clients::Calls for TxnCalls {
     type Input = Call;
     type Output = Values;
