@@ -62,6 +62,10 @@ pub struct Link {
     pub interval: u64,
     /// The requests.
     pub requests: Messages,
+    /// The number of earlier calls that the other fields leave out, because nearly all requests
+    /// are equal to the last one.
+    #[doc(hidden)]
+    pub omitted: u64,
     /// How many of the last requests are equal.
     pub equal: u64,
     /// The replies, by their flags and variants. The most frequent are first.

@@ -857,3 +857,50 @@ fn the_table_has_the_fields_of_the_views() {
     let report = run.report();
     assert!(report.contains("view.log  [#1 of T1]  [#1 of T2]"), "{report}");
 }
+
+#[test]
+fn a_line_with_one_request_has_only_the_replies_to_that_request() {
+    let mut run = FakeRun::new();
+    run.now = 9000 * MS;
+    for (key, value) in [("now", 6), ("next", 7)].into_iter().chain([("now", 6); 30]) {
+        run.now += 10 * MS;
+        run.call([0, 2], "R.Get", &format!(r#"{{"key":"{key}"}}"#), Some(&value.to_string()));
+    }
+    let expected = ["32× S0 → S2 Get, one per 10 ms; the last 30:", r#"  key="now" ⇒ 6"#];
+    assert_eq!(run.lines()[1..3], expected);
+}
+
+#[test]
+fn the_keys_of_several_clerks_are_not_shown_as_one() {
+    let mut run = FakeRun::new();
+    run.now = 9900 * MS;
+    for id in [1, 2] {
+        let request = format!(r#"{{"key":"k{id}","client":700000000000{id}}}"#);
+        run.call([0, 2], "R.Get", &request, Some(&id.to_string()));
+    }
+    let text = run.report();
+    assert!(text.contains(r#"key="k1" … "k2", client=7000000000002 "#), "{text}");
+}
+
+#[test]
+fn a_long_wait_chain_names_each_link() {
+    for has_client in [true, false] {
+        let mut run = FakeRun::new();
+        if has_client {
+            run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        }
+        run.now = 10_000 * MS;
+        for (line, thread) in (60..).zip([0, 21, 22, 23, 24, 25]) {
+            let holder = (thread < 25).then_some(thread.max(20) + 1);
+            run.add(
+                thread,
+                Some(2),
+                line,
+                What::Alive { operation: "lock", since: Some(0), holder },
+            );
+        }
+        let text = run.report();
+        let chain = text.split("S2: a thread").find(|it| it.contains("a.rs:60")).unwrap();
+        assert!((60..=65).all(|line| chain.contains(&format!("a.rs:{line}"))), "{text}");
+    }
+}

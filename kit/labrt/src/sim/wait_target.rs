@@ -59,6 +59,11 @@ impl WaitTarget {
         WaitTarget { last_access, operation }
     }
 
+    /// Whether both refer to the same lock, channel or thread.
+    pub(crate) fn is_same(self, other: WaitTarget) -> bool {
+        std::ptr::eq(self.last_access, other.last_access)
+    }
+
     /// Whether only one thread can end the wait: the holder of a mutex, or the joined thread.
     pub(crate) fn is_mutex_or_join(self) -> bool {
         matches!(self.operation, ThreadOperation::Lock | ThreadOperation::Join)

@@ -141,6 +141,36 @@ fn a_report_names_the_holder_of_a_lock() {
     );
 }
 
+/// `outer` holds two locks, which it takes in the same line. `middle` waits for the first of them,
+/// and holds the lock that three more threads need. One thread waits for the second lock.
+fn wait_in_a_chain() {
+    let locks: &[Mutex<()>; 3] = Box::leak(Box::default());
+    thread::go("outer", move || {
+        let _guards = [0, 1].map(|index| locks[index].lock());
+        let (_tx, rx) = bounded::<()>(0);
+        let _ = rx.recv();
+    });
+    thread::go("middle", move || {
+        let _guard = locks[2].lock();
+        lock_later(&locks[0]);
+    });
+    for index in [1, 2, 2] {
+        thread::go("waiter", move || lock_later(&locks[index]));
+    }
+    lock_later(&locks[2]);
+}
+
+#[test]
+fn a_chain_of_locks_names_each_link_and_counts_only_its_own_waiters() {
+    let parts = [
+        "'outer' #1 holds a lock (taken at ",
+        "\na thread has waited for this lock for 0.0 s\n'middle' #2 waits for it at kit/",
+        ", and holds another lock (taken at kit/labrt/tests/labrt/reports.rs:",
+        ")\n3 threads wait for that lock, the first for 0.0 s",
+    ];
+    assert_notes_contain(&Config::default(), wait_in_a_chain, &parts);
+}
+
 /// Backtraces show the calls that lead to the wait.
 #[test]
 fn deadlock_backtraces_show_the_calls() {

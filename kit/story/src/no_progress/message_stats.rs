@@ -109,14 +109,15 @@ impl MessageStats {
         }
     }
 
-    /// Like [`summarize`](Self::summarize), but shows only the last message if it has been repeated
-    /// for nine tenths of the series.
-    pub(super) fn summarize_requests(&self) -> Messages {
-        if 10 * self.identical_streak < 9 * self.count {
-            return self.summarize();
-        }
+    /// Returns the repetitions of the last message, if they are nine tenths of the series.
+    pub(super) fn dominant_streak(&self) -> Option<MessageStats> {
+        let count = self.identical_streak;
         let unparsed = vec![self.latest.clone()];
-        MessageStats { count: self.count, unparsed, ..MessageStats::default() }.summarize()
+        (10 * count >= 9 * self.count).then(|| MessageStats {
+            count,
+            unparsed,
+            ..MessageStats::default()
+        })
     }
 
     fn fields(&self, ids: &mut Ids) -> Vec<FieldStats> {
@@ -162,7 +163,8 @@ impl MessageStats {
             let own = outer.find(|name| name.starts_with(char::is_uppercase)).unwrap_or(variant);
             let label = if own == variant { String::new() } else { format!("{own}: ") };
             variant = own;
-            messages.fields.push(label + &field.describe(&fields, !is_mixed));
+            let is_last_only = is_mixed && (field.range.is_some() || field.has_several_clerks());
+            messages.fields.push(label + &field.describe(&fields, !is_last_only));
         }
         messages
     }

@@ -46,6 +46,15 @@ struct LinkStats {
     first_call_at: Option<u64>,
     last: u64,
     requests: MessageStats,
+    outcomes: Outcomes,
+    /// When the series of equal requests at the end began, and the outcomes of only these calls.
+    streak_since: u64,
+    streak_outcomes: Outcomes,
+}
+
+#[derive(Debug, Default)]
+struct Outcomes {
+    /// The replies by their kind.
     replies: Vec<(String, MessageStats)>,
     failed: u64,
 }
@@ -136,7 +145,7 @@ impl RpcStats {
         if let Some(counts) = self.counts.get_mut(&call.key)
             && call.period == self.period
         {
-            counts.add_reply(reply);
+            counts.add_reply(&call, reply);
         }
         if self.latest.get(&call.key).is_none_or(|(known, _)| known.since < call.since) {
             self.latest.insert(call.key.clone(), (call, reply.map(str::to_owned)));
@@ -176,7 +185,7 @@ impl RpcStats {
         let awaited = self.awaited_groups(cutoff, client, names);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, counts) in &self.counts {
-            let is_blocked = key.is_blocked(faults) && counts.replies.is_empty();
+            let is_blocked = key.is_blocked(faults) && counts.outcomes.replies.is_empty();
             // A client should try a different server, so its blocked calls are informative.
             let is_from_client = Some(&key.from) == client;
             if counts.last >= cutoff && (!is_blocked || is_from_client) {
@@ -292,7 +301,7 @@ impl RpcStats {
                 let mut counts = LinkStats::default();
                 counts.add_request(call);
                 if let Some(reply) = result {
-                    counts.add_reply(reply.as_deref());
+                    counts.add_reply(call, reply.as_deref());
                 }
                 links.push(counts.to_link(&call.key));
             }
@@ -331,31 +340,25 @@ impl LinkStats {
         self.first_call_at.get_or_insert(call.since);
         self.last = call.since;
         self.requests.add(&call.arguments);
+        if self.requests.identical_streak == 1 {
+            self.streak_since = call.since;
+            self.streak_outcomes = Outcomes::default();
+        }
     }
 
-    fn add_reply(&mut self, reply: Option<&str>) {
-        let Some(reply) = reply else {
-            self.failed += 1;
-            return;
-        };
+    fn add_reply(&mut self, call: &PendingCall, reply: Option<&str>) {
         // Most replies are repeated, and need not be parsed.
-        let repeated = self.replies.iter().position(|(_, stats)| stats.latest == reply);
-        let index = repeated.unwrap_or_else(|| self.reply_index(reply_kind(reply)));
-        self.replies[index].1.add(reply);
-    }
-
-    fn reply_index(&mut self, kind: String) -> usize {
-        if let Some(index) = self.replies.iter().position(|(known, _)| *known == kind) {
-            return index;
+        let known = self.outcomes.replies.iter().find(|(_, it)| Some(&*it.latest) == reply);
+        let kind = known.map(|(kind, _)| kind.clone()).or_else(|| reply.map(reply_kind));
+        let reply = kind.as_deref().zip(reply);
+        self.outcomes.add(reply);
+        if call.since >= self.streak_since && call.arguments == self.requests.latest {
+            self.streak_outcomes.add(reply);
         }
-        if self.replies.len() < MAX_REPLY_KINDS {
-            self.replies.push((kind, MessageStats::default()));
-        }
-        self.replies.len() - 1
     }
 
     fn most_common_reply(&self) -> Option<&(String, MessageStats)> {
-        self.replies.iter().max_by_key(|(_, stats)| stats.count)
+        self.outcomes.replies.iter().max_by_key(|(_, stats)| stats.count)
     }
 
     fn is_wrong_leader(&self) -> bool {
@@ -369,13 +372,34 @@ impl LinkStats {
         link.method = key.name().to_owned();
         link.site.clone_from(&self.site);
         link.last = self.last;
-        link.requests = self.requests.summarize_requests();
-        let span = self.last.saturating_sub(self.first_call_at.unwrap_or(self.last));
-        link.interval = span / (self.requests.count.max(2) - 1);
+        let streak = self.requests.dominant_streak();
+        let (requests, outcomes, since) = match &streak {
+            Some(streak) => (streak, &self.streak_outcomes, self.streak_since),
+            None => (&self.requests, &self.outcomes, self.first_call_at.unwrap_or(self.last)),
+        };
+        link.requests = requests.summarize();
+        link.omitted = self.requests.count - requests.count;
+        link.interval = self.last.saturating_sub(since) / (requests.count.max(2) - 1);
         link.equal = self.requests.identical_streak;
-        link.replies = self.replies.iter().map(|(_, stats)| stats.summarize()).collect();
+        link.replies = outcomes.replies.iter().map(|(_, stats)| stats.summarize()).collect();
         link.replies.sort_unstable_by_key(|replies| Reverse(replies.count));
-        link.failed = self.failed;
+        link.failed = outcomes.failed;
         link
+    }
+}
+
+impl Outcomes {
+    /// Counts a reply, which comes after its kind, or else a call without one.
+    fn add(&mut self, reply: Option<(&str, &str)>) {
+        let Some((kind, reply)) = reply else {
+            self.failed += 1;
+            return;
+        };
+        let known = self.replies.iter().position(|(known, _)| known == kind);
+        if known.is_none() && self.replies.len() < MAX_REPLY_KINDS {
+            self.replies.push((kind.to_owned(), MessageStats::default()));
+        }
+        let index = known.unwrap_or(self.replies.len() - 1);
+        self.replies[index].1.add(reply);
     }
 }

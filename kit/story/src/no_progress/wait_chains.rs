@@ -10,8 +10,6 @@ use super::threads::Threads;
 use super::{LONG_WAIT_NANOS, MILLISECOND, fmt_secs, server_list};
 use crate::steps::Party;
 
-const MAX_CHAIN_LEN: usize = 4;
-
 /// Describes the relevant blocked threads, each at most once.
 pub(super) struct WaitReporter<'a> {
     pub(super) threads: &'a Threads,
@@ -38,7 +36,7 @@ impl WaitReporter<'_> {
         let mut polls = operation.polling_sites(false, self.end);
         let mut handler_polls = operation.polling_sites(true, self.end);
         let mut subject = "it";
-        while self.reported.len() < MAX_CHAIN_LEN && !self.reported.contains(&thread) {
+        while !self.reported.contains(&thread) {
             self.reported.push(thread);
             let handler = self.handler_of(thread, operation);
             let live = self.threads.live.get(&thread);
@@ -56,6 +54,9 @@ impl WaitReporter<'_> {
                 && (self.reported.len() > 1 || self.is_long_wait(since))
             {
                 lines.push(format!("{subject} has waited {wait} since {}", fmt_secs(since)));
+            } else if self.reported.len() > 1 && live.is_some_and(|it| it.blocked_on.is_some()) {
+                // Without this link, the next holder would seem to have the previous lock.
+                lines.push(format!("{subject} waits for another thread"));
             }
             if let Some((other, role)) = live.and_then(|live| live.blocked_on) {
                 (thread, subject) = (other, role);
@@ -123,11 +124,7 @@ impl WaitReporter<'_> {
             if is_listed || !self.is_long_wait(since) || !(is_stuck || is_suspect || is_busy) {
                 continue;
             }
-            if let Some((other, role)) = live.blocked_on
-                && let Some((_, further)) = self.describe_wait(other)
-            {
-                wait += &format!("; {role} waits {further}");
-            }
+            wait += &self.describe_blockers(thread);
             let key = (!is_stuck, !is_suspect, wait);
             let (parties, latest) = groups.entry(key).or_default();
             parties.push(&live.party);
@@ -149,6 +146,21 @@ impl WaitReporter<'_> {
             ));
         }
         lines
+    }
+
+    /// Describes the thread that blocks this one, the thread that blocks that one, and so on.
+    fn describe_blockers(&self, mut thread: u64) -> String {
+        let mut text = String::new();
+        let mut seen = vec![thread];
+        while let Some((other, role)) = self.threads.live.get(&thread).and_then(|it| it.blocked_on)
+            && !seen.contains(&other)
+            && let Some((_, wait)) = self.describe_wait(other)
+        {
+            text += &format!("; {role} waits {wait}");
+            seen.push(other);
+            thread = other;
+        }
+        text
     }
 
     /// Returns when and where a thread began to wait in the code under test.
