@@ -447,8 +447,8 @@ impl<'a> TargetKey<'a> {
 
 /// Returns the call whose reply the check has rejected.
 pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
-    // A check that names servers inspected their state, not a reply.
-    if !finding.servers.is_empty() {
+    // Such a check names its subject, which need not be the latest reply.
+    if !finding.servers.is_empty() || finding.compared.is_some() {
         return None;
     }
     let failed = run.steps.failed_thread().filter(|_| finding.kind != FailureKind::WrongHistory);

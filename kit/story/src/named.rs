@@ -5,6 +5,7 @@ use record::{Breach, FailureKind, Finding, WriteRole};
 
 use crate::evidence;
 use crate::heuristics::{self, Counter};
+use crate::key_history::groups::Groups;
 use crate::run_stats::{LATE_NANOS, Run};
 use crate::selection::Candidate;
 use crate::steps::{Kind, MILLISECOND, Party};
@@ -42,6 +43,12 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
         named.is_complete = true;
     } else if finding.kind == FailureKind::Panic {
         named.add_panic(run);
+    } else if let Some(client) = finding.client.filter(|_| finding.compared.is_some()) {
+        named.add_operation(run, client);
+    } else if finding.kind == FailureKind::NoProgress && finding.compared.is_some() {
+        for &id in finding.servers.iter().take(evidence::MAX_COMPARED_SERVERS) {
+            named.add_lagging_server(run, id);
+        }
     } else if let Some(field) = &finding.compared {
         for &id in finding.servers.iter().take(evidence::MAX_COMPARED_SERVERS) {
             named.add_last_change(run, id, usize::MAX, &|it| heuristics::is_change_of(field, it));
@@ -156,6 +163,47 @@ impl Named {
             self.is_complete = true;
             self.hides_states = true;
         }
+    }
+
+    /// Adds a client's latest operation, its last call with a reply, and what the server did while
+    /// it answered. That may be the command of a different client.
+    fn add_operation(&mut self, run: &Run, client: u64) {
+        let Some(operation) = (0..run.stats.len()).rfind(|&it| run[it].client == Some(client))
+        else {
+            return;
+        };
+        let mut calls = Vec::from_iter(operation..run.stats.len());
+        calls.retain(|&it| run[it].is_client_call() && run.operation_of(it) == Some(operation));
+        calls.retain(|&it| !run[it].is_superseded);
+        // A clerk that asks all servers at once may get further replies after its result.
+        let end =
+            if run[operation].reply.is_some() { run[operation].answered_at } else { u64::MAX };
+        let answer = calls.iter().filter_map(|&it| match run[it].call.as_ref()?.returned? {
+            (t, true) if t <= end => Some((t, it)),
+            _ => None,
+        });
+        self.steps.push(operation);
+        if let Some((_, call)) = answer.max() {
+            self.steps.push(call);
+            self.steps.extend(Groups::new(run).concurrent_steps(call));
+        }
+        if run[operation].reply.is_none() {
+            self.steps.extend(calls.last());
+        }
+    }
+
+    /// Adds the last change of a server and its last request. After a restart, also adds that, and
+    /// the last request for which the server has saved before it.
+    fn add_lagging_server(&mut self, run: &Run, id: u64) {
+        let is_request =
+            |it: usize| run[it].kind == Kind::Arrival && run[it].party == Party::Server(id);
+        if let Some(restart) = last_restart(run, id) {
+            self.steps.extend((0..restart).rfind(|&it| is_request(it) && run[it].has_saved));
+            self.steps.push(restart);
+        }
+        self.add_last_change(run, id, usize::MAX, &|_| true);
+        self.steps.extend(before(run, usize::MAX).find(|&it| is_request(it)));
+        self.is_complete = true;
     }
 
     /// Adds the commit of a log index. For an instance of Paxos, adds what its acceptor did before

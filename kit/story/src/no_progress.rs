@@ -51,7 +51,9 @@ impl Progress {
     /// Returns whether counts say more about this failure than single steps do.
     pub fn explains(finding: &Finding) -> bool {
         use FailureKind::{Deadlock, NoEffect, NoProgress, TimeLimit, TooCostly, TooManyThreads};
+        // A check that has compared something names the server or client whose steps matter.
         finding.breach.is_none()
+            && finding.compared.is_none()
             && matches!(
                 finding.kind,
                 NoProgress | NoEffect | Deadlock | TimeLimit | TooCostly | TooManyThreads

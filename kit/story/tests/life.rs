@@ -524,3 +524,34 @@ fn an_involved_write_shows_each_request_that_was_not_rejected() {
     let text = story::lines(&summary.story, Length::Core).join("\n");
     assert!(text.contains("once") && text.contains("twice") && !text.contains("Locked"), "{text}");
 }
+
+#[test]
+fn a_failed_expect_shows_the_call_of_its_own_client() {
+    let mut run = TraceBuilder::new();
+    for client in 0..30 {
+        run.thread = 100 + client;
+        run.add(None, json!({"kind": "client", "number": client}));
+        run.add(None, json!({"kind": "operation", "text": format!("read({client})")}));
+        run.call(None, 0, &format!(r#"Db.Ask {{"name":"k{client}"}}"#), &format!("{client}0"));
+        run.add(None, json!({"kind": "result", "text": "done"}));
+    }
+    let finding = Finding::new(FailureKind::WrongResult).client(&4).compared("result");
+    run.assert_shows(&finding, &["read(4) ⇒ done", r#"Ask name="k4" ⇒ 40"#]);
+}
+
+#[test]
+fn a_server_that_lags_shows_what_it_has_saved_and_what_it_rejects() {
+    let mut run = TraceBuilder::new();
+    run.call(Some(0), 1, r#"Log.Copy {"index":1}"#, "true");
+    for kind in ["crash", "boot"] {
+        run.add(None, json!({"kind": kind, "peer": 1}));
+    }
+    run.add(None, json!({"kind": "saved", "peer": 1, "text": "state=[]"}));
+    run.call(Some(0), 1, r#"Log.Copy {"index":2}"#, "false");
+    for index in 2..40 {
+        run.call(Some(0), 2, &format!(r#"Log.Copy {{"index":{index}}}"#), "true");
+    }
+    let finding = Finding::new(FailureKind::NoProgress).servers([1]).compared("applied");
+    assert!(!story::Progress::explains(&finding));
+    run.assert_shows(&finding, &["2 of ", "saved: state=[]", "S0 → S1 Copy index=2 ⇒ false"]);
+}

@@ -42,3 +42,9 @@ fn no_command_delivers_across_a_partition() {
         assert!(end.contains(refusal), "{commands}: {end}");
     }
 }
+
+#[test]
+fn a_client_that_still_waits_fails_an_expect_that_the_prompt_can_save() {
+    let (_, end) = player::play("servers 3\nget C1 k\nexpect C1 got x", None);
+    assert!(end.contains("C1 has no result") && !end.contains("no_progress"), "{end}");
+}

@@ -72,7 +72,7 @@ impl<'a> Groups<'a> {
 
     /// Returns what else the group did while answering a call: the latest identical reply to a
     /// different request, and the server's state change at that time.
-    pub(super) fn concurrent_steps(&self, index: usize) -> impl Iterator<Item = usize> {
+    pub(crate) fn concurrent_steps(&self, index: usize) -> impl Iterator<Item = usize> {
         let run = self.run;
         let own = &run[index];
         let other = run.distinct_steps.iter().copied().rfind(|&it| {

@@ -78,8 +78,10 @@ impl Stage {
         self.fail(finding.expected(expected).found(found), &message)
     }
 
+    /// Fails the test at the current line of the script.
+    #[doc(hidden)]
     #[track_caller]
-    fn fail(&self, finding: Finding, message: &str) -> ! {
+    pub fn fail(&self, finding: Finding, message: &str) -> ! {
         self.frames.read_stage(self);
         if let Some(line) = self.describe_partition() {
             self.context.explain(line);

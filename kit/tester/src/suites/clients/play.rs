@@ -10,11 +10,11 @@ use std::sync::Arc;
 use labrpc::ClientEnd;
 use labrt::sync::Mutex;
 
-use crate::for_suites::Shared;
+use crate::for_suites::{Shared, note_client, note_operation};
 use crate::scenario::{
     Command, Fate, Lab, Limit, Message, Messages, Painter, Party, States, client, name, read_view,
 };
-use crate::{Cluster, Node, ms};
+use crate::{Cluster, Node, finding, ms, note_result};
 #[doc(hidden)]
 pub use raft_view::{RaftView, ReadRaft};
 
@@ -182,15 +182,19 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
         if self.outcome(party) == Outcome::Waiting {
             self.stage().refuse(&format!("{} still waits for its previous operation", name(party)));
         }
+        let first_client = client(0);
         let client = self.parties().client(party);
         let make_clerk = self.parties().make_clerk;
         let ends = client.ends.clone();
         let idle_clerk = Arc::clone(&client.clerk);
         let latest = Arc::clone(&client.latest);
         self.stage().spawn(party, move || {
+            note_client(party - first_client);
+            note_operation(|| call.clone());
             *latest.lock() = Operation { call, outcome: Outcome::Waiting };
             let clerk = idle_clerk.with(Option::take).unwrap_or_else(|| make_clerk(ends));
             let outcome = run(&clerk);
+            note_result(|| outcome.to_string());
             idle_clerk.with(|idle| *idle = Some(clerk));
             latest.lock().outcome = outcome;
         });
@@ -244,9 +248,23 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
     }
 
     /// Checks that the result of a client's latest operation is written as `expected`.
-    fn expect_outcome(&self, client: usize, expected: &dyn fmt::Display) {
-        let what = format!("{} has the wrong result", name(client));
-        self.stage().expect(&what, &expected.to_string(), &self.outcome(client).to_string());
+    fn expect_outcome(&self, party: usize, expected: &dyn fmt::Display) {
+        let outcome = self.outcome(party);
+        let [expected, found] = [expected.to_string(), outcome.to_string()];
+        if found == expected {
+            return;
+        }
+        let client = party - client(0);
+        let (finding, what) = match outcome {
+            Outcome::Waiting => (finding!(NoProgress { client, compared: "result" }), "no result"),
+            _ => (finding!(WrongResult { client, compared: "result" }), "the wrong result"),
+        };
+        self.stage().mismatch_with(
+            finding,
+            &format!("{} has {what}", name(party)),
+            &expected,
+            &found,
+        );
     }
 
     /// Implements [`Lab::states`].
