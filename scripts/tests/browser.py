@@ -208,11 +208,23 @@ def wrong_code(page, root):
         assert page.texts("#logs tr:nth-child(2) td") == ["1 a", "1 b"]
         assert page.texts("#logs tr:nth-child(3) td") == ["1 a", "1 ?", "1 ?"]
 
+    source = root / "raft/src/raft.rs"
+    correct_code = source.read_text()
     vote = "state.voted_for.is_none_or(|id| id == args.candidate_id)"
     with edited(root, vote, "true"), serve(page, root, "raft", "--tries", "100", "--seed", "1", verb="search"):
         page.expect("#caption.failure", "vote")
         page.choose("‹ Back", "Next ›")
         assert len(page.texts(".current.failed")) == 1
+        source.write_text(correct_code)
+        page.choose("Rebuild and replay")
+        page.expect("#caption", "The earlier failure no longer happens.")
+
+
+def two_leaders(page, root):
+    with serve(page, root, "raft"):
+        for command in ["elect S1 by S2", "partition S1", "elect S2 by S0"]:
+            page.type(command)
+        page.expect("#caption", "S2 now leads. To give the cluster work, click S2")
 
 
 def messages(page, root):
@@ -336,7 +348,7 @@ def recording(page, root):
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     in_order = [lost_entry, keyboard, menu_without_storage, time_and_fields, messages, slow_service]
-    in_order += [unfinished_code, wrong_code, paxos, kvraft1, recording]
+    in_order += [unfinished_code, wrong_code, two_leaders, paxos, kvraft1, recording]
     flows = {it.__name__: it for it in in_order}
     with contextlib.closing(Page()) as page:
         for name in sys.argv[2:] or flows:

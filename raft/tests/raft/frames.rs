@@ -117,3 +117,12 @@ fn a_refusal_names_the_partition_that_has_lost_its_messages() {
     let (_, end) = play("servers 3\npartition S0\nelect S0 by S1 S2", None);
     assert!(end.contains("become the leader; a partition separates S0 from S1"), "{end}");
 }
+
+#[test]
+fn a_lost_election_counts_its_voters_only_if_they_are_no_majority() {
+    let (_, end) = play("servers 5\nelect S0 by S1", None);
+    assert!(end.contains("become the leader; only 2 of 5 servers may vote"), "{end}");
+    let newer_log = "servers 3\nelect S1 by S2\nstart S1 a\nreplicate S1 to S2";
+    let (_, end) = play(&format!("{newer_log}\nelect S0 by S2"), None);
+    assert!(end.contains("S0 does not become the leader") && !end.contains("may vote"), "{end}");
+}

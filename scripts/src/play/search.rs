@@ -230,7 +230,7 @@ impl Searcher<'_> {
 
 /// Returns the lines of a script's file. The prompt would drop a comment after the failing line.
 fn scenario_lines(found: &Repro) -> Vec<String> {
-    let mut lines = Vec::new();
+    let mut lines = vec!["# When the search found this script, it failed as follows:".to_owned()];
     for line in record::scenario::lines(&found.failure).take(MAX_QUOTED_REPORT_LINES) {
         lines.push(format!("# {}", printing::escaped(&printing::without_middle(line, 200))));
     }

@@ -32,8 +32,9 @@ function changesOf(before, after) {
 /** Says how to give a leader its first command. Such an action has a `$` for a new word. */
 function firstCommandAdvice() {
   const { parties } = currentPicture();
-  if (!parties.some((party) => party.leads)) return "";
-  for (const party of parties) {
+  const leader = currentLeader();
+  if (!leader) return "";
+  for (const party of parties.filter((it) => it === leader || it.is_client)) {
     const [label, command] = party.actions.find(([, command]) => command.includes("$")) ?? [];
     if (!command) continue;
     const hasOperated = parties.some((it) => it.is_client && it.caption.length > 0);
@@ -41,6 +42,20 @@ function firstCommandAdvice() {
     return isKnown ? "" : `To give the cluster work, click ${party.name} and choose “${label}”.`;
   }
   return "";
+}
+
+/** Returns the leader that can commit: it reaches a majority, and no server there has a later term. */
+function currentLeader() {
+  const { parties, partition } = currentPicture();
+  const servers = parties.filter((party) => !party.is_client);
+  const leaders = servers.filter((leader) => {
+    const side = partition.find((names) => names.includes(leader.name));
+    const peers = servers.filter((it) => !it.is_down && (!side || side.includes(it.name)));
+    const isDeposed = peers.some((it) => leader.epoch !== null && (it.epoch ?? 0) > leader.epoch);
+    return leader.leads && !isDeposed && 2 * peers.length > servers.length;
+  });
+  // Without views, the terms of two leaders are unknown.
+  return leaders.length === 1 ? leaders[0] : undefined;
 }
 
 function advice() {

@@ -5,7 +5,7 @@ import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
 import { button, byId, control, html } from "./dom.js";
 import { hint } from "./hints.js";
 import { animateNextStep, enqueue } from "./playback.js";
-import { append, ask, load, openScenario, playSlowMotion, readFile, readScenarios, rebuild, resume, script, session, store } from "./session.js";
+import { append, ask, load, openScenario, playSlowMotion, preface, readFile, readScenarios, rebuild, resume, script, session, store } from "./session.js";
 import { START, actionPicture, commandOf, currentPicture, endOf, hooks, isFile, linesFromFile, state } from "./state.js";
 import { say, showStep } from "./view.js";
 
@@ -100,7 +100,7 @@ async function runTyped(line) {
   await animateNextStep();
 }
 
-Object.assign(hooks, { partyActions, messageActions, hint, afterDraw: updateControls, playAtEnd: playSlowMotion });
+Object.assign(hooks, { partyActions, messageActions, hint, preface, afterDraw: updateControls, playAtEnd: playSlowMotion });
 addEventListener("submit", (event) => event.preventDefault());
 byId("deliver-all").onclick = () => perform("deliver all");
 byId("drop-all").onclick = () => perform("drop all");

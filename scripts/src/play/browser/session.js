@@ -26,6 +26,8 @@ export const session = {
   /** @type {Details} */
   details: { seed: "", report: "", commands: [], build: "" },
   compileErrors: "",
+  /** Whether this script has failed with earlier code, and no longer does. */
+  isFixed: false,
   /** The last script that has lost lines, as by a click in its middle. @type {string[]} */
   replaced: [],
   /** The name of the scenario from the menu. If empty, the file is that of the command line. */
@@ -65,16 +67,33 @@ function adopt(lines, details) {
   const losesLines = state.lines.some((line, i) => commandOf(line) && line !== lines[i]);
   if (lines === session.replaced) session.replaced = [];
   if (losesLines && !state.isPlayingAhead && !isFile(state.lines)) session.replaced = state.lines;
+  session.isFixed = false;
   state.lines = lines;
   session.details = details;
   session.compileErrors = "";
 }
 
+/** @param {string[]} lines */
+function commandsOf(lines) {
+  return lines.map((line) => commandOf(line)).filter(Boolean).join("\n");
+}
+
+function hasFailed() {
+  return endOf(state.steps.length - 1).stop?.is_refusal === false;
+}
+
+/** Returns the sentence that begins each caption after a fix. */
+export function preface() {
+  return session.isFixed ? "The earlier failure no longer happens. " : "";
+}
+
 /** Plays a whole script, and shows a step or else its failure. @param {string[]} lines */
 export async function load(lines, stepIndex = 0) {
   const { run, details } = await replay(lines, 1);
+  const hadFailed = commandsOf(lines) === commandsOf(state.lines) && (session.isFixed || hasFailed());
   adopt(lines, details);
   state.steps = stepsOf(run);
+  session.isFixed = hadFailed && !hasFailed();
   byId("forms").replaceChildren(...details.commands.map(([value, help]) => html("option", { value }, help)));
   showStep(run.has_failed ? Infinity : stepIndex);
 }
@@ -177,7 +196,7 @@ export async function rebuild() {
     if (state.lines.join("\n") === oldFile.join("\n")) START.lines = oldFile;
     throw error;
   }
-  if (!endOf().stop) say("Rebuilt and replayed. All lines pass.");
+  if (!endOf(state.steps.length - 1).stop) say(`${preface()}Rebuilt and replayed. All lines pass.`);
 }
 
 /** Keeps the script for a reload of this tab, and for a new tab with the same address. */

@@ -34,6 +34,7 @@ export const hooks = {
   /** @type {(message: Message) => Action[]} */
   messageActions: () => [],
   hint: () => "",
+  preface: () => "",
   afterDraw: () => {},
   playAtEnd: async () => {},
 };

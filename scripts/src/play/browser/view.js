@@ -57,9 +57,9 @@ export function say(text, kind = "note") {
 function drawCaption() {
   const { stop } = currentPicture();
   if (!stop) {
-    say(commentOf(lineOf()) || hooks.hint(), "");
+    say(hooks.preface() + (commentOf(lineOf()) || hooks.hint()), "");
   } else if (stop.is_refusal) {
-    say(`The script stops here, which can happen to correct code: ${stop.headline}`);
+    say(`${hooks.preface()}The script stops here, which can happen to correct code: ${stop.headline}`);
   } else {
     say(`Failure${stop.location ? ` at ${stop.location}` : ""}: ${stop.headline}`, "failure");
   }
