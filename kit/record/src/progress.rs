@@ -10,6 +10,10 @@ use serde::{Deserialize, Serialize};
 pub struct Stretch {
     /// When it begins: mostly at the last fault, or at the last result of a client.
     pub since: u64,
+    /// For a service with clients: the time from which `links` count calls.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub counted_since: Option<u64>,
     /// The servers that the test waits for.
     pub behind: Vec<u64>,
     /// The wait chain, starting at the test. Alternatively, a test call that had no effect and its
@@ -32,7 +36,7 @@ pub struct Stretch {
     pub situation: Vec<String>,
     /// The calls that go on until the end.
     pub links: Vec<Link>,
-    /// A one-sentence summary of the calls inside healthy groups.
+    /// One sentence about the consensus layer inside the groups of a service.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub inside: Option<String>,
     /// For each other method: its last call. Calls that a fault blocks at the end do not count.
@@ -43,24 +47,29 @@ pub struct Stretch {
     pub threads: Vec<String>,
 }
 
-/// The calls of one method from one caller to one server.
+/// The calls of one method from one caller to one server. In a service, the caller and the server
+/// may each be several servers of a replica group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
 pub struct Link {
-    /// The caller: a server such as `S0`, or a client.
+    /// The caller: a server such as `S0`, servers such as `S3 S4 of server-100`, or a client.
     pub from: String,
-    /// The server, if it is known.
+    /// The server, if it is known and the only one.
     pub to: Option<u64>,
+    /// In a service with several groups: the group that is called.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub callee: Option<String>,
     /// The method, without its service.
     pub method: String,
     /// The call site of the latest call.
     pub site: String,
     /// The time of the latest call.
     pub last: u64,
-    /// The mean time between two calls; 0 if there is only one.
+    /// The mean time between two calls; 0 if there is only one, and for a service's own calls.
     pub interval: u64,
-    /// The requests.
+    /// The requests. If nearly all are equal to the last one, only these and their outcomes count.
     pub requests: Messages,
     /// The number of earlier calls that the other fields leave out, because nearly all requests
     /// are equal to the last one.
@@ -70,6 +79,10 @@ pub struct Link {
     pub equal: u64,
     /// The replies, by their flags and variants. The most frequent are first.
     pub replies: Vec<Messages>,
+    /// In a service: each server, if it is known, with its last reply or the lack of one.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub last_outcomes: Vec<(Option<u64>, String)>,
     /// The number of calls that have returned without a reply.
     pub failed: u64,
     /// The other callers and servers whose calls of this method mostly get the same kind of reply.

@@ -126,10 +126,6 @@ pub(crate) fn offers_snapshot(method: &str) -> bool {
     method.contains("Snapshot")
 }
 
-pub(crate) fn asks_for_config(method: &str) -> bool {
-    method == "Query"
-}
-
 /// Returns whether a reply flag looks like a rejection.
 pub(crate) fn is_rejection(flag: &str) -> bool {
     let text = flag.to_lowercase().replace('"', "");

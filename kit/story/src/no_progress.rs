@@ -5,12 +5,14 @@
 
 mod activity_log;
 mod changes;
+mod consensus;
 mod faults;
 mod loops;
 mod message_stats;
 mod operations;
 mod render;
 mod rpc_stats;
+mod service_calls;
 mod states;
 mod threads;
 mod wait_chains;
@@ -22,7 +24,7 @@ use record::{FailureKind, Finding};
 
 use crate::heuristics;
 use crate::state_table::Fields;
-use crate::steps::{MILLISECOND, Party, group};
+use crate::steps::{MILLISECOND, Party};
 
 pub(crate) use render::{bullets, describe_groups, lines, paragraph, servers_by_value};
 
@@ -34,13 +36,17 @@ const LONG_WAIT_NANOS: u64 = 1_000_000_000;
 pub struct Progress {
     finding: Finding,
     period_start: u64,
+    /// The time from which calls count.
+    counted_since: u64,
     end: u64,
     failed_thread: Option<u64>,
-    server_names: Vec<(u64, String)>,
+    names: service_calls::Names,
     faults: faults::Faults,
     threads: threads::Threads,
     loops: loops::Loops,
     rpc_stats: rpc_stats::RpcStats,
+    service_calls: service_calls::ServiceCalls,
+    applies: consensus::Applies,
     states: states::States,
     changes: changes::ChangeTracker,
     profiler: activity_log::OperationProfiler,
@@ -101,10 +107,7 @@ impl Progress {
         let mut changes = String::new();
         match step.what {
             What::Failure => self.failed_thread = Some(step.thread),
-            What::Name { peer, name } => {
-                self.server_names.retain(|(id, _)| *id != peer);
-                self.server_names.push((peer, name.to_owned()));
-            }
+            What::Name { peer, name } => _ = self.names.0.insert(peer, name.to_owned()),
             What::State { peer, text, is_mixed } => {
                 let step = Step { site: step.site.filter(|_| !is_mixed), ..*step };
                 let described =
@@ -140,14 +143,36 @@ impl Progress {
             _ => {}
         }
         self.write_logs.record(step, &self.threads, &changes);
+        let had_clients = self.threads.operations.has_clients;
         self.threads.record(step, &self.rpc_stats);
-        self.rpc_stats.record(step, &self.threads);
+        if self.threads.operations.has_clients && !had_clients && !self.is_about_cost() {
+            self.restart_period(step.t);
+        }
+        self.applies.record(step, &self.threads);
+        if let What::Return { reply, .. } = step.what
+            && (self.threads.operations.has_clients || step.server.is_none())
+            && let Some(call) = self.rpc_stats.call_of(step.thread)
+        {
+            let is_counted = step.t >= self.counted_since;
+            self.service_calls.record(call, reply, step.t, is_counted, &self.names);
+        }
+        self.rpc_stats.record(step, &self.threads, self.counted_since);
+    }
+
+    fn is_about_cost(&self) -> bool {
+        matches!(self.finding.kind, FailureKind::TooCostly | FailureKind::TooManyThreads)
     }
 
     fn restart_period(&mut self, now: u64) {
         if now.saturating_add(LONG_WAIT_NANOS) <= self.end {
             self.period_start = now;
+            self.counted_since = now;
+            // A stuck service needs a while to settle, for example to elect its leaders.
+            if self.threads.operations.has_clients && !self.is_about_cost() {
+                self.counted_since = now.midpoint(self.end).min(self.end - LONG_WAIT_NANOS);
+            }
             self.rpc_stats.start_period();
+            self.service_calls.start_period();
         }
     }
 
@@ -179,13 +204,19 @@ impl Progress {
         }
         let mut story = Story::default();
         story.end = self.end;
-        story.names = self.server_names;
+        story.names = self.names.0.into_iter().collect();
         story.stretch = Some(period);
         story
     }
 
     /// Adds the blocked threads, the recurring RPCs and the server states.
     fn describe_final_state(&mut self, period: &mut Stretch) {
+        let calls = self.threads.live.keys().filter_map(|&it| self.rpc_stats.call_of(it));
+        let mut calls = Vec::from_iter(calls);
+        calls.sort_by_key(|call| call.since);
+        for call in calls {
+            self.service_calls.record_pending(call, self.end, &self.names);
+        }
         let first = self.threads.first_pending();
         let awaited = first.and_then(|(_, operation)| operation.peer);
         period.behind.clone_from(&self.finding.servers);
@@ -226,20 +257,25 @@ impl Progress {
         }
 
         let client = first.map(|(_, operation)| &operation.client);
-        let faults = &self.faults;
-        let names = &self.server_names;
-        period.links = self.rpc_stats.active_since(cutoff, client, &period.behind, faults, names);
-        period.stopped = self.rpc_stats.stopped_links(&period.links, client, &self.faults);
+        if has_clients {
+            period.counted_since = Some(self.counted_since);
+            let (links, retries) = self.service_calls.links(client, &self.faults, &self.names);
+            period.links = links;
+            self.add_consensus_layer(period, retries, client);
+        } else {
+            let faults = &self.faults;
+            period.links = self.rpc_stats.active_since(cutoff, &period.behind, faults, &|_| true);
+            period.stopped = self.rpc_stats.stopped_links(&period.links, client, faults, &|_| true);
+        }
         // A deadlock's message already lists the threads, whose locks make the states unreadable.
         if self.finding.kind == FailureKind::Deadlock {
             return;
         }
         let shard = first.and_then(|(_, operation)| operation.shard);
         // A group that is down may have taken a shard with it.
-        let is_in_groups = has_clients
-            && self.server_names.iter().any(|it| group(&it.1) != group(&self.server_names[0].1));
+        let is_in_groups = has_clients && self.names.config_group().is_some();
         if has_clients && self.finding.kind != FailureKind::TooCostly {
-            period.history.extend(self.changes.describe(&self.server_names).map(|it| vec![it]));
+            period.history.extend(self.changes.describe(&self.names).map(|it| vec![it]));
             period.history.extend(shard.and_then(|shard| self.describe_shard(shard)));
         }
         // Each job of a test has its own server, and is independent of the others.
@@ -271,7 +307,7 @@ impl Progress {
             self.threads.live.keys().filter(|&&it| !self.threads.operations.is_in_operation(it));
         let ongoing = Vec::from_iter(threads.filter_map(|&thread| self.rpc_stats.call_of(thread)));
         let mut lines = self.threads.operations.transfer_lines(shard, &ongoing, self.end);
-        lines.extend(self.changes.describe_shard(&self.server_names, shard, &self.states));
+        lines.extend(self.changes.describe_shard(&self.names, shard, &self.states));
         let heading =
             format!("calls and changes that seem to concern shard {shard} (all may be correct):");
         (!lines.is_empty()).then(|| [vec![heading], lines].concat())

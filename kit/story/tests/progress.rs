@@ -120,27 +120,6 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
 }
 
 #[test]
-fn links_of_different_groups_stay_apart_and_the_awaited_group_comes_first() {
-    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::NoProgress));
-    for (peer, name) in (0..).zip(["a-0", "a-1", "b-0", "b-1"]) {
-        run.add(0, None, 0, What::Name { peer, name });
-    }
-    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
-    run.send_from_test(2, "Kv.Get", "1");
-    for _ in 0..20 {
-        run.now += 500 * MS;
-        run.call([0, 1], "R.Append", r#"{"commit":231}"#, Some("true"));
-        run.call([2, 3], "R.Append", r#"{"commit":0}"#, Some("true"));
-    }
-    let report = run.report();
-    let [stuck, healthy] = ["S2 → S3 Append", "S0 → S1 Append"].map(|it| report.find(it).unwrap());
-    assert!(
-        stuck < healthy && report.contains("commit=0") && !report.contains("similar"),
-        "{report}"
-    );
-}
-
-#[test]
 fn the_last_call_may_be_one_to_a_crashed_server() {
     let mut run = FakeRun::new();
     run.call([0, 1], "R.Transfer", "1", Some("true"));
@@ -253,9 +232,8 @@ fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
         "test has been waiting since 0.00 s: get(k)",
         "  - S2 has not answered its Get at a.rs:9, sent at 0.00 s",
         "  - its handler polls at a.rs:50, 10 times since 1.00 s",
-        "calls in the 10.00 s since 0.00 s:",
     ];
-    assert_eq!(hung_handler_report(r#"{"ok":true}"#)[..4], expected);
+    assert_eq!(hung_handler_report(r#"{"ok":true}"#)[..3], expected);
 }
 
 #[test]
@@ -265,9 +243,8 @@ fn the_calls_inside_a_group_are_shown_whatever_their_replies_mean() {
         (r#"{"reject":true}"#, "reject=true"),
         (r#"{"error":"StaleLeader"}"#, r#"error="StaleLeader""#),
     ] {
-        let lines = hung_handler_report(reply);
-        assert_eq!(lines[4], "10× S0 → S1 Append, one per 1000 ms");
-        assert_eq!(lines[5], format!("  1 ⇒ 10× {text}"));
+        let lines = hung_handler_report(reply).join("\n");
+        assert!(lines.contains(&format!("6× S0 → S1 Append\n  1 ⇒ 6× {text}\n")), "{lines}");
     }
 }
 
@@ -591,14 +568,12 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "  - S0 from 2.00 s to 9.50 s: 8× Push shard=1 ⇒ false from S2; 1 more call",
         "  - S0: shards[1] on → going at 1.00 s at a.rs:40",
         "groups: S0 S1 g-1, S2 S3 g-2",
-        "calls in the 10.00 s since 0.00 s:",
-        "16× test → S0 Get, one per 500 ms",
-        "  1 ⇒ 16× false",
-        "  sent at a.rs:9",
-        "8× S0 → S2 Push (similar: S1 → S2)",
-        "  shard=1 ⇒ 8× false",
-        "  sent at a.rs:7",
         "at 10.00 s, S0: config=2, shards[1]=going",
+        "calls since 5.00 s, with the last replies:",
+        "11× test → g-1 Get 1",
+        "  ⇒ S0: false; sent at a.rs:9",
+        "11× S0 S1 of g-1 → g-2 Push shard=1",
+        "  ⇒ S2: false; sent at a.rs:7",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -903,4 +878,147 @@ fn a_long_wait_chain_names_each_link() {
         let chain = text.split("S2: a thread").find(|it| it.contains("a.rs:60")).unwrap();
         assert!((60..=65).all(|line| chain.contains(&format!("a.rs:{line}"))), "{text}");
     }
+}
+
+/// S0 stores the configurations. S1 and S2 are the group `a`, and S3 is the group `b`. For ten
+/// seconds, the test keeps asking S0 and `a`, S1 replicates to S2, and `round` does the rest.
+fn stuck_service(round: impl Fn(&mut FakeRun)) -> String {
+    let mut run = FakeRun::with_groups(&["config-0", "a-0", "a-1", "b-0"], 8);
+    for (thread, server) in [(21, 1), (22, 2)] {
+        run.fault(Fault::Boot { peer: server });
+        let site = Some(Site { file: "kv/src/server.rs", line: 1 });
+        let what = What::Spawn { child: thread };
+        run.progress.take(&Step { t: 0, thread: 0, name: "", server: Some(server), site, what });
+    }
+    for _ in 0..100 {
+        run.now += 100 * MS;
+        for (to, method, reply) in [(0, "Ctl.Ask", "2"), (1, "Kv.Get", "false")] {
+            run.send_from_test(to, method, "1");
+            run.add(0, None, 9, What::Return { message: 2, reply: Some(reply) });
+        }
+        run.call([1, 2], "Log.Copy", "1", Some("true"));
+        round(&mut run);
+    }
+    run.lines().join("\n")
+}
+
+/// Lets a thread in `file` send something to the service's thread on a server of the group `a`.
+fn send_to_service(run: &mut FakeRun, server: u64, file: &str) {
+    let site = Some(Site { file, line: 1 });
+    let what = What::Rendezvous { to: 20 + server };
+    let thread = 10 + server;
+    run.progress.take(&Step { t: run.now, thread, name: "", server: Some(server), site, what });
+}
+
+#[test]
+fn a_stuck_service_ends_with_the_retry_between_groups_and_omits_a_healthy_log() {
+    let text = stuck_service(|run| {
+        if run.now == 100 * MS {
+            run.fault(Fault::Crash { peer: 3 });
+        }
+        run.call([1, 3], "Kv.Pull", r#"{"part":0}"#, None);
+        run.call([2, 0], "Ctl.Ask", "3", Some("2"));
+        for server in [1, 2] {
+            send_to_service(run, server, "log/src/log.rs");
+        }
+    });
+    let end = "50× test → a Get 1\n  ⇒ S1: false; sent at a.rs:9\n\
+        50× S1 of a → b Pull part=0\n  ⇒ S3: no reply (down); sent at a.rs:7";
+    assert!(
+        text.ends_with(end) && text.contains("→ config Ask") && !text.contains("Copy"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_log_that_grows_but_is_not_applied_ends_the_report() {
+    let text = stuck_service(|run| {
+        send_to_service(run, 1, "log/src/log.rs");
+        // The service's own channels say nothing about its log.
+        send_to_service(
+            run,
+            2,
+            if run.now <= 2000 * MS { "log/src/log.rs" } else { "kv/src/a.rs" },
+        );
+        run.add_on(2, 7, What::Save { state: 1, snapshot: 0 });
+    });
+    assert!(text.contains("Log has passed no command to the service on S2 since 2.00 s"), "{text}");
+    assert!(
+        text.ends_with("S1 → S2 Copy, one per 100 ms\n  1 ⇒ 51× true\n  sent at a.rs:7"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_log_whose_channel_has_a_buffer_is_shown_without_a_claim() {
+    let text = stuck_service(|_| {});
+    assert!(text.contains("S1 → S2 Copy") && !text.contains("no command"), "{text}");
+    assert!(text.ends_with("test → a Get 1\n  ⇒ S1: false; sent at a.rs:9"), "{text}");
+}
+
+#[test]
+fn a_server_keeps_its_last_reply_after_a_loss_but_not_during_a_long_wait() {
+    let text = stuck_service(|run| match run.now / MS {
+        6000 | 6100 => {
+            run.call([3, 1], "Kv.Push", "1", Some("false"));
+            run.call([3, 2], "Kv.Push", "1", Some("false"));
+            run.call([3, 2], "Kv.Push", "1", None);
+        }
+        7000 => {
+            let method = "Kv.Push";
+            let arguments = "1";
+            run.add_on(3, 7, What::Call { message: 3, method, arguments });
+            run.add_on(3, 7, What::Send { call: 3, end: None, to: Some(1) });
+            run.add_on(3, 7, What::Request { call: 3, message: Some(3), method, arguments });
+            run.add_on(3, 7, What::Alive { operation: "call", since: Some(run.now), holder: None });
+        }
+        _ => {}
+    });
+    assert!(text.contains("Push 1\n  ⇒ S1: still waiting since 7.00 s; S2: false;"), "{text}");
+}
+
+#[test]
+fn a_leader_that_hangs_is_listed_although_the_clerk_asks_the_others_again() {
+    let text = stuck_service(|run| {
+        if run.now == 2000 * MS {
+            let method = "Kv.Push";
+            let arguments = "1";
+            run.add(33, Some(3), 7, What::Call { message: 3, method, arguments });
+            run.add(33, Some(3), 7, What::Send { call: 3, end: None, to: Some(1) });
+            run.add(33, Some(3), 7, What::Request { call: 3, message: Some(3), method, arguments });
+            run.add(
+                33,
+                Some(3),
+                7,
+                What::Alive { operation: "call", since: Some(0), holder: None },
+            );
+        }
+        run.call([3, 2], "Kv.Push", "1", Some("false"));
+    });
+    assert!(text.contains("Push 1\n  ⇒ S1: still waiting since 2.00 s; S2: false;"), "{text}");
+}
+
+#[test]
+fn links_of_different_groups_stay_apart() {
+    let mut run = FakeRun::with_groups(&["a-0", "a-1", "b-0", "b-1"], 5);
+    for _ in 0..20 {
+        run.now += 500 * MS;
+        run.call([0, 1], "R.Append", r#"{"commit":231}"#, Some("true"));
+        run.call([2, 3], "R.Append", r#"{"commit":0}"#, Some("true"));
+    }
+    let text = run.report();
+    assert!(text.contains("commit=0") && text.contains("commit=231"), "{text}");
+}
+
+#[test]
+fn the_last_call_of_a_client_does_not_stand_for_those_of_others() {
+    let text = stuck_service(|run| match run.now / MS {
+        1000 => {
+            run.send_from_test(1, "Kv.Put", "1");
+            run.add(0, None, 9, What::Return { message: 2, reply: Some("true") });
+        }
+        2000 => run.call([3, 0], "Ctl.Put", "1", Some("true")),
+        _ => {}
+    });
+    assert!(text.contains("test → S1: last Put at 1.00 s"), "{text}");
 }

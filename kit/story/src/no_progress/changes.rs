@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use record::description;
 use record::step::Step;
 
+use super::service_calls::Names;
 use super::states::States;
 use super::{fmt_secs, server_list};
 use crate::heuristics::{Counter, counter_kind, is_previous_config, mentions_config, shard_items};
@@ -119,12 +120,9 @@ impl ChangeTracker {
 
     /// Returns the first server of each group to adopt the group's newest configuration. That is
     /// usually the leader, which may do more than its followers.
-    fn first_adopters<'a>(
-        &self,
-        names: &'a [(u64, String)],
-    ) -> BTreeMap<&'a str, (u64, &ConfigChange)> {
+    fn first_adopters<'a>(&self, names: &'a Names) -> BTreeMap<&'a str, (u64, &ConfigChange)> {
         let mut all = Vec::new();
-        for (id, name) in names {
+        for (id, name) in &names.0 {
             all.extend(self.config_changes.get(id).map(|adoption| (group(name), (*id, adoption))));
         }
         all.sort_by_key(|(_, (_, adoption))| (adoption.number, Reverse(adoption.change.at)));
@@ -137,12 +135,7 @@ impl ChangeTracker {
     }
 
     /// Describes the last change of a shard in the two groups that changed it last.
-    pub(super) fn describe_shard(
-        &self,
-        names: &[(u64, String)],
-        shard: u64,
-        states: &States,
-    ) -> Vec<String> {
+    pub(super) fn describe_shard(&self, names: &Names, shard: u64, states: &States) -> Vec<String> {
         let mut changes = Vec::new();
         for (name, (id, _)) in self.first_adopters(names) {
             changes
@@ -154,7 +147,7 @@ impl ChangeTracker {
         for (name, key, change) in changes.split_off(changes.len().saturating_sub(2)) {
             let is_new = last_site.replace(&change.site) != Some(&change.site);
             let mut line = format!("S{}: {}", key.0, change.describe(key, is_new));
-            let ids = names.iter().filter(|it| group(&it.1) == name).map(|it| it.0);
+            let ids = names.0.keys().copied().filter(|&id| names.group_of(id) == name);
             let without = server_list(ids.filter(|&id| change.is_missing_on(states, id, key)));
             line.extend((!without.is_empty()).then(|| format!("; not on {without}")));
             lines.push(line);
@@ -163,7 +156,7 @@ impl ChangeTracker {
     }
 
     /// Describes the last configuration change of each group.
-    pub(super) fn describe(&self, names: &[(u64, String)]) -> Option<String> {
+    pub(super) fn describe(&self, names: &Names) -> Option<String> {
         let mut parts = Vec::new();
         for (id, ConfigChange { field, change, .. }) in self.first_adopters(names).values() {
             let Change { old, new, .. } = change;

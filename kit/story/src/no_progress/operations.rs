@@ -404,7 +404,7 @@ fn format_fields(json: &str) -> String {
 }
 
 /// A whole shard would fill many lines, so it becomes `Ok={..}`.
-fn format_reply(json: &str) -> String {
+pub(super) fn format_reply(json: &str) -> String {
     let text = format_fields(json);
     let short = collapse(&payload::message(json));
     if text.len() > WIDTH && short.len() < WIDTH { short } else { text }

@@ -10,9 +10,7 @@ use super::faults::Faults;
 use super::message_stats::{MessageStats, reply_kind};
 use super::threads::Threads;
 use crate::collections::IdMap;
-use crate::heuristics;
-use crate::rejections::is_wrong_leader;
-use crate::steps::{Party, group};
+use crate::steps::Party;
 
 /// The reply kinds counted separately for each link. The last one absorbs any further kinds.
 const MAX_REPLY_KINDS: usize = 6;
@@ -21,7 +19,7 @@ pub(super) const MIN_LOOP_CALLS: u64 = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct LinkKey {
-    from: Party,
+    pub(super) from: Party,
     pub(super) to: Option<u64>,
     method: String,
 }
@@ -32,8 +30,10 @@ pub(super) struct PendingCall {
     pub(super) since: u64,
     pub(super) site: String,
     pub(super) arguments: String,
-    /// The number of the counting period in which the call began.
-    period: u64,
+    /// Whether a client makes the call for one of its operations.
+    pub(super) is_from_operation: bool,
+    /// The number of the counting period in which the call began, unless it began too early in it.
+    period: Option<u64>,
     is_counted: bool,
     has_route: bool,
     /// Whether the previous call of its thread went to a different server.
@@ -53,7 +53,7 @@ struct LinkStats {
 }
 
 #[derive(Debug, Default)]
-struct Outcomes {
+pub(super) struct Outcomes {
     /// The replies by their kind.
     replies: Vec<(String, MessageStats)>,
     failed: u64,
@@ -82,7 +82,8 @@ impl RpcStats {
         self.counts.clear();
     }
 
-    pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads) {
+    /// Records a step. A call counts only if it begins at `counted_since` or later.
+    pub(super) fn record(&mut self, step: &Step<'_>, threads: &Threads, counted_since: u64) {
         match step.what {
             What::Route { end, to } => self.server_by_endpoint.insert(end, to),
             What::Listen { to: Some(to) } => {
@@ -98,7 +99,9 @@ impl RpcStats {
                     since: step.t,
                     site: step.site.map(|site| site.to_string()).unwrap_or_default(),
                     arguments: arguments.into_owned(),
-                    period: self.period,
+                    is_from_operation: step.server.is_none()
+                        && threads.operations.is_in_operation(threads.owner_of(step.thread, 0)),
+                    period: (step.t >= counted_since).then_some(self.period),
                     is_counted: false,
                     has_route: true,
                     follows_other_server: false,
@@ -134,7 +137,7 @@ impl RpcStats {
             call.has_route = has_route;
             let previous = std::mem::replace(self.last_server_by_thread.slot(thread), to);
             call.follows_other_server = previous.is_some() && previous != to;
-            if call.period == self.period {
+            if call.period == Some(self.period) {
                 self.counts.entry(call.key.clone()).or_default().add_request(call);
             }
         }
@@ -143,7 +146,7 @@ impl RpcStats {
     fn count_reply(&mut self, thread: u64, reply: Option<&str>) {
         let Some(call) = self.ongoing.remove(&thread) else { return };
         if let Some(counts) = self.counts.get_mut(&call.key)
-            && call.period == self.period
+            && call.period == Some(self.period)
         {
             counts.add_reply(&call, reply);
         }
@@ -173,99 +176,54 @@ impl RpcStats {
         Some((call.since, format!("{how} a call of {}", call.name())))
     }
 
-    /// Returns the links with calls since `cutoff`. `client` is the one that has waited longest.
+    /// Returns each link that has had a call.
+    pub(super) fn keys(&self) -> impl Iterator<Item = &LinkKey> {
+        self.latest.keys()
+    }
+
+    /// Returns the wanted links with calls since `cutoff`. Of those with the same method and kind
+    /// of reply, one stands for all.
     pub(super) fn active_since(
         &self,
         cutoff: u64,
-        client: Option<&Party>,
         behind: &[u64],
         faults: &Faults,
-        names: &[(u64, String)],
+        is_wanted: &dyn Fn(&LinkKey) -> bool,
     ) -> Vec<Link> {
-        let awaited = self.awaited_groups(cutoff, client, names);
         let mut groups: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (key, counts) in &self.counts {
             let is_blocked = key.is_blocked(faults) && counts.outcomes.replies.is_empty();
-            // A client should try a different server, so its blocked calls are informative.
-            let is_from_client = Some(&key.from) == client;
-            if counts.last >= cutoff && (!is_blocked || is_from_client) {
+            if counts.last >= cutoff && !is_blocked && is_wanted(key) {
                 let mut endpoints = key.from.server().into_iter().chain(key.to);
-                let is_unrelated = !is_from_client && !endpoints.any(|id| behind.contains(&id));
+                let is_unrelated = !endpoints.any(|id| behind.contains(&id));
                 let kind = counts.most_common_reply().map(|(kind, _)| kind);
                 let label = (&key.method, key.from.server().is_some(), kind);
-                let ends = key.replica_groups(names);
-                let is_elsewhere = !is_from_client && !ends.iter().any(|it| awaited.contains(it));
-                groups.entry(label).or_default().push((
-                    is_unrelated,
-                    is_elsewhere,
-                    Reverse(counts.requests.count),
-                    key,
-                ));
+                let count = Reverse(counts.requests.count);
+                groups.entry(label).or_default().push((is_unrelated, count, key));
             }
         }
-        // A reply that many servers give is least informative: all followers reject a client.
+        // A reply that many servers give is least informative.
         let mut groups = Vec::from_iter(groups.into_values());
         groups.iter_mut().for_each(|group| group.sort_unstable());
         groups.sort_by_key(|group| {
-            let (is_unrelated, _, Reverse(count), key) = group[0];
-            (is_unrelated, count < MIN_LOOP_CALLS, group.len(), self.counts[key].is_wrong_leader())
+            let (is_unrelated, Reverse(count), _) = group[0];
+            (is_unrelated, count < MIN_LOOP_CALLS, group.len())
         });
-        // List every method once before repeating any. Servers and clients count separately,
-        // because they send the controller different queries.
+        // List every method once before repeating any.
         let mut listed = BTreeSet::new();
-        let mut links: Vec<Link> = Vec::new();
+        let mut links = Vec::new();
         let mut further = Vec::new();
-        let mut to_followers = Vec::new();
-        let mut of_other_groups = Vec::new();
         for group in groups {
             let (.., key) = group[0];
-            let mut merged = self.merge_links(group.iter().map(|&(.., key)| key), names);
-            let link = merged.remove(0);
-            of_other_groups.extend(merged);
-            if listed.insert((key.name(), key.from.server().is_some())) {
+            let mut link = self.counts[key].to_link(key);
+            link.similar = group[1..].iter().map(|(.., it)| (it.from.to_string(), it.to)).collect();
+            if listed.insert(key.name()) {
                 links.push(link);
-            } else if self.counts[key].is_wrong_leader() {
-                to_followers.push(link);
             } else {
                 further.push(link);
             }
         }
-        [links, further, to_followers, of_other_groups].concat()
-    }
-
-    /// Returns the first link between each two replica groups, and lists the others as similar to
-    /// it. A group that is stuck may send the same kinds of messages as a healthy one.
-    fn merge_links<'a>(
-        &self,
-        keys: impl Iterator<Item = &'a LinkKey>,
-        names: &[(u64, String)],
-    ) -> Vec<Link> {
-        let mut links: Vec<(_, Link)> = Vec::new();
-        for key in keys {
-            let ends = key.replica_groups(names);
-            match links.iter_mut().find(|(known, _)| *known == ends) {
-                Some((_, link)) => link.similar.push((key.from.to_string(), key.to)),
-                None => links.push((ends, self.counts[key].to_link(key))),
-            }
-        }
-        links.into_iter().map(|(_, link)| link).collect()
-    }
-
-    /// Returns the replica groups that a client still calls. The controller counts only if the
-    /// client calls no other group, because a client also queries it while it waits for a shard.
-    fn awaited_groups<'a>(
-        &self,
-        cutoff: u64,
-        client: Option<&Party>,
-        names: &'a [(u64, String)],
-    ) -> Vec<Option<&'a str>> {
-        let recent = self.counts.iter().filter(|(_, it)| it.last >= cutoff).map(|(key, _)| key);
-        let mut keys = Vec::from_iter(recent.chain(self.ongoing.iter().map(|(_, call)| &call.key)));
-        keys.retain(|key| Some(&key.from) == client && key.to.is_some());
-        if keys.iter().any(|key| !heuristics::asks_for_config(key.name())) {
-            keys.retain(|key| !heuristics::asks_for_config(key.name()));
-        }
-        keys.iter().map(|key| key.replica_groups(names)[1]).collect()
+        [links, further].concat()
     }
 
     /// Returns the last call of each method that none of these links has, the latest first. Before
@@ -275,9 +233,11 @@ impl RpcStats {
         active: &[Link],
         client: Option<&Party>,
         faults: &Faults,
+        is_wanted: &dyn Fn(&LinkKey) -> bool,
     ) -> Vec<Link> {
         let mut calls = Vec::from_iter(self.ongoing.iter().map(|(_, call)| (call, None)));
         calls.extend(self.latest.values().map(|(call, reply)| (call, Some(reply))));
+        calls.retain(|(call, _)| is_wanted(&call.key));
         calls.sort_by_key(|(call, _)| (Some(&call.key.from) != client, Reverse(call.since)));
         // Skip methods whose calls are all blocked. Otherwise a blocked call may be the last.
         let mut unblocked = BTreeSet::new();
@@ -315,10 +275,8 @@ impl LinkKey {
         self.to.is_some_and(|to| faults.blocks(self.from.server(), to))
     }
 
-    /// Returns the replica groups of the caller and the receiver. A client has none.
-    fn replica_groups<'a>(&self, names: &'a [(u64, String)]) -> [Option<&'a str>; 2] {
-        let name = |id| names.iter().find(|it| it.0 == id).map_or("", |(_, name)| name);
-        [self.from.server(), self.to].map(|id| Some(group(name(id?))))
+    pub(super) fn service(&self) -> &str {
+        self.method.rsplit_once('.').map_or("", |(service, _)| service)
     }
 
     pub(super) fn name(&self) -> &str {
@@ -347,9 +305,7 @@ impl LinkStats {
     }
 
     fn add_reply(&mut self, call: &PendingCall, reply: Option<&str>) {
-        // Most replies are repeated, and need not be parsed.
-        let known = self.outcomes.replies.iter().find(|(_, it)| Some(&*it.latest) == reply);
-        let kind = known.map(|(kind, _)| kind.clone()).or_else(|| reply.map(reply_kind));
+        let kind = reply.map(|reply| self.outcomes.kind_of(reply));
         let reply = kind.as_deref().zip(reply);
         self.outcomes.add(reply);
         if call.since >= self.streak_since && call.arguments == self.requests.latest {
@@ -359,10 +315,6 @@ impl LinkStats {
 
     fn most_common_reply(&self) -> Option<&(String, MessageStats)> {
         self.outcomes.replies.iter().max_by_key(|(_, stats)| stats.count)
-    }
-
-    fn is_wrong_leader(&self) -> bool {
-        self.most_common_reply().is_some_and(|(_, stats)| is_wrong_leader(&stats.latest))
     }
 
     fn to_link(&self, key: &LinkKey) -> Link {
@@ -381,16 +333,26 @@ impl LinkStats {
         link.omitted = self.requests.count - requests.count;
         link.interval = self.last.saturating_sub(since) / (requests.count.max(2) - 1);
         link.equal = self.requests.identical_streak;
-        link.replies = outcomes.replies.iter().map(|(_, stats)| stats.summarize()).collect();
-        link.replies.sort_unstable_by_key(|replies| Reverse(replies.count));
-        link.failed = outcomes.failed;
+        outcomes.write_to(&mut link);
         link
     }
 }
 
 impl Outcomes {
+    pub(super) fn kind_of(&self, reply: &str) -> String {
+        // Most replies are repeated, and need not be parsed.
+        let known = self.replies.iter().find(|(_, stats)| stats.latest == reply);
+        known.map_or_else(|| reply_kind(reply), |(kind, _)| kind.clone())
+    }
+
+    pub(super) fn write_to(&self, link: &mut Link) {
+        link.replies = self.replies.iter().map(|(_, stats)| stats.summarize()).collect();
+        link.replies.sort_unstable_by_key(|replies| Reverse(replies.count));
+        link.failed = self.failed;
+    }
+
     /// Counts a reply, which comes after its kind, or else a call without one.
-    fn add(&mut self, reply: Option<(&str, &str)>) {
+    pub(super) fn add(&mut self, reply: Option<(&str, &str)>) {
         let Some((kind, reply)) = reply else {
             self.failed += 1;
             return;

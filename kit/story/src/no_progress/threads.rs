@@ -220,9 +220,13 @@ impl Threads {
     /// Returns whether a thread of a pool waits for the lock under which another one waits for work.
     pub(super) fn is_idle_worker(&self, thread: u64) -> bool {
         let Some((holder, _)) = self.live[&thread].blocked_on else { return false };
-        let spawned_at = |id| self.background.iter().find(|it| it.1 == id).map(|it| &it.2);
         self.live.get(&holder).is_some_and(|it| it.operation.starts_with("Receiver::recv"))
-            && spawned_at(thread).is_some_and(|site| Some(site) == spawned_at(holder))
+            && self.spawn_site(thread).is_some_and(|site| Some(site) == self.spawn_site(holder))
+    }
+
+    /// Returns the call site at which the constructor of a live server has started a thread.
+    pub(super) fn spawn_site(&self, thread: u64) -> Option<&str> {
+        self.background.iter().find(|it| it.1 == thread).map(|it| it.2.as_str())
     }
 
     /// Returns the servers with an exited background thread, by the thread's spawn site.
