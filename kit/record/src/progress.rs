@@ -74,6 +74,7 @@ pub struct Link {
     /// The number of earlier calls that the other fields leave out, because nearly all requests
     /// are equal to the last one.
     #[doc(hidden)]
+    #[serde(skip_serializing_if = "is_zero")]
     pub omitted: u64,
     /// How many of the last requests are equal.
     pub equal: u64,
@@ -112,4 +113,8 @@ pub struct Field {
     pub values: Vec<(u64, String)>,
     /// The lines of the locks under which it has changed, the latest first.
     pub sites: Vec<String>,
+}
+
+fn is_zero(count: &u64) -> bool {
+    *count == 0
 }
