@@ -73,7 +73,7 @@ fn most_blocking<'l, 'a>(
     candidates.min_by_key(|lock| (Reverse(lock.blocked_threads(all).len()), lock.holder))
 }
 
-fn waits_for_lock(thread: &Thread) -> bool {
+pub(super) fn waits_for_lock(thread: &Thread) -> bool {
     thread.waits_for.is_some_and(|target| target.holder().is_some())
 }
 
