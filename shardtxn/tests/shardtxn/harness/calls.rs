@@ -9,7 +9,7 @@ use shardtxn::{Clerk, Function, Functions, Values, Writes};
 use tester::clients::{CheckedPage, Frame};
 use tester::{ensure_eq, fail};
 
-use super::writes::{self, WRONG_VALUE_HINT, Write};
+use super::writes::{self, WRONG_VALUE_HINT};
 
 /// A client of the service. After `record_as`, the test's history has the
 /// client's calls, and must be linearizable.
@@ -189,14 +189,7 @@ impl fmt::Display for Shown<'_> {
 /// The history of the calls. A call can use several keys, so the history cannot be
 /// split by key, and must be short.
 #[derive(Default)]
-pub(crate) struct TxnCalls {
-    /// The writes of all clients, also of those that the history does not record.
-    pub(super) writes: Vec<Write>,
-}
-
-/// Hidden tests may use this name as a value, as for a unit struct.
-#[allow(dead_code, non_upper_case_globals, reason = "only hidden tests use it")]
-pub(crate) const TxnCalls: TxnCalls = TxnCalls { writes: Vec::new() };
+pub(crate) struct TxnCalls;
 
 impl tester::clients::Calls for TxnCalls {
     type Input = Call;

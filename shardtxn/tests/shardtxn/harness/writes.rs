@@ -1,6 +1,7 @@
 //! Remembers the clients' writes, so that the report of a wrong result can list them.
 
 use labrt::time::{self, Duration};
+use tester::for_suites::Shared;
 
 use super::{Call, Client};
 
@@ -16,7 +17,7 @@ pub(crate) const WRONG_VALUE_HINT: &str =
 
 /// A call that may change keys.
 #[derive(Clone)]
-pub(super) struct Write {
+struct Write {
     call: Call,
     start: Duration,
     /// `None` while the call is pending.
@@ -42,24 +43,29 @@ impl Write {
     }
 }
 
+/// The writes of all clients of a run, also of those that the history does not record.
+fn all_writes(client: &Client) -> &Shared<Vec<Write>> {
+    client.context().extension()
+}
+
 /// Runs `execute`, and remembers its call if that is a write.
 pub(super) fn remember<T>(client: &Client, call: &Call, execute: impl FnOnce() -> T) -> T {
     if matches!(call, Call::Get(_) | Call::MultiGet(_)) {
         return execute();
     }
     let write = Write { call: call.clone(), start: time::peek(), end: None };
-    let index = client.with_calls(|calls| {
-        calls.writes.push(write);
-        calls.writes.len() - 1
+    let index = all_writes(client).with(|writes| {
+        writes.push(write);
+        writes.len() - 1
     });
     let result = execute();
-    client.with_calls(|calls| calls.writes[index].end = Some(time::peek()));
+    all_writes(client).with(|writes| writes[index].end = Some(time::peek()));
     result
 }
 
 /// Adds all clients' latest writes of these keys to the report, and returns the last ones.
 pub(super) fn describe(client: &Client, keys: &[&str]) -> Vec<(i64, String)> {
-    let mut writes = client.with_calls(|calls| calls.writes.clone());
+    let mut writes = all_writes(client).get();
     writes.retain(|write| keys.iter().any(|key| write.changes(key)));
     if writes.is_empty() {
         client.context().explain(format!("no call has written {keys:?}"));

@@ -67,12 +67,6 @@ impl<C, R: Calls> Client<C, R> {
         self.history.with_operations(read)
     }
 
-    /// Calls `update` with the data that the calls of all clients share. It must not wait.
-    #[doc(hidden)]
-    pub fn with_calls<T>(&self, update: impl FnOnce(&mut R) -> T) -> T {
-        self.history.with_calls(update)
-    }
-
     /// The test of this client.
     #[doc(hidden)]
     pub fn context(&self) -> &Context {

@@ -106,10 +106,6 @@ impl<R: Calls> History<R> {
         !self.0.with(|record| std::mem::replace(&mut record.is_check_registered, true))
     }
 
-    pub(super) fn with_calls<T>(&self, update: impl FnOnce(&mut R) -> T) -> T {
-        self.0.with(|record| update(&mut record.calls))
-    }
-
     /// Calls `read` with the history locked. It may be slow, so use this only after the run or for a
     /// failure.
     pub(super) fn with_operations<T>(
