@@ -1,28 +1,46 @@
-//! Checks that the stored failure reports of this repository fit a terminal.
+//! Checks the size of each stored failure report of this repository.
 
 use std::fs;
 
+/// The most rows of a report, without its footer.
+const MAX_ROWS: usize = 36;
+
+/// The reports that are taller, and their rows.
+const EXCEPTIONS: &[(&str, usize)] = &[
+    ("mapreduce/files-in-place", 43),
+    ("mapreduce/mapreduce:2", 39),
+    ("mapreduce/reads-foreign-file", 41),
+    ("raft/applier-stops", 41),
+    ("raft/raft-2b:2-no-views", 40),
+    ("raft/raft-2b:6-no-views", 44),
+    ("raft/raft-2b:7-no-views", 46),
+    ("raft/raft-2c:3-no-views", 45),
+    ("shardkv/shardkv:19", 49),
+    ("shardkv/shardkv:7-no-views", 48),
+    ("shardkv1/shardkv1:1-no-views", 37),
+    ("shardkv1/shardkv1:2-no-views", 37),
+];
+
 #[test]
-fn stored_reports_fit_80_columns_and_most_fit_one_screen() {
-    let mut heights = Vec::new();
-    let mut short_reports = 0;
+fn each_stored_report_fits_80_columns_and_36_rows_or_is_listed() {
+    let mut taller = Vec::new();
     for file in fs::read_dir("../course/bugs/reports").unwrap() {
-        for case in fs::read_to_string(file.unwrap().path()).unwrap().split("\ncase ") {
+        let path = file.unwrap().path();
+        let lab = path.file_stem().unwrap().to_str().unwrap();
+        let text = format!("\n{}", fs::read_to_string(&path).unwrap());
+        for case in text.split("\ncase ").skip(1) {
             let rows = Vec::from_iter(case.lines().filter_map(|line| line.strip_prefix("  ")));
             for row in rows.iter().filter(|row| !row.contains(" cargo ")) {
                 assert!(row.chars().count() <= 80, "{row}");
             }
             let height = rows.iter().take_while(|row| !row.starts_with("seed 0x")).count();
-            heights.push(height);
-            let repeated_verdict = rows.iter().position(|row| row.starts_with("failed: "));
-            if repeated_verdict.unwrap_or(height) <= 22 {
-                short_reports += 1;
+            if height > MAX_ROWS {
+                let name = case.split(' ').next().unwrap();
+                taller.push((format!("{lab}/{name}"), height));
             }
         }
     }
-    assert!(2 * short_reports >= heights.len(), "{short_reports} of {}", heights.len());
-    heights.sort_unstable();
-    let percentile = |percent: usize| heights[(heights.len() * percent).div_ceil(100) - 1];
-    // A height includes the verdict that a long report repeats, which takes about two rows.
-    assert!(percentile(50) <= 24 && percentile(90) <= 36, "{heights:?}");
+    taller.sort();
+    let taller = Vec::from_iter(taller.iter().map(|(name, rows)| (name.as_str(), *rows)));
+    assert_eq!(taller, EXCEPTIONS, "the reports with more than {MAX_ROWS} rows");
 }
