@@ -26,6 +26,11 @@ pub(crate) const STOP_SIGNALS: [i32; 2] = [SIGINT, SIGTERM];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMP";
 
+/// Returns false, because [`shield_from_ctrl_c`] takes effect together with the start of a process.
+pub(crate) fn is_ended_by_user(_: ExitStatus) -> bool {
+    false
+}
+
 pub(crate) fn shield_from_ctrl_c(command: &mut Command) -> &mut Command {
     command.creation_flags(CREATE_NEW_PROCESS_GROUP)
 }

@@ -79,18 +79,17 @@ struct Searcher<'a> {
 pub(crate) fn run(options: &Search) -> Result<bool> {
     let mut player = Player::build(&options.lab, None)?;
     player.watchdog_seconds = Some(WATCHDOG_SECONDS);
-    let destination =
-        options.save.as_deref().map(|name| checked_save_path(&player, name)).transpose()?;
+    // Ctrl-C would also end the Cargo that finds the default path, so that runs before the search.
+    let (path, note) = match &options.save {
+        Some(name) => checked_save_path(&player, name)?,
+        // The page has a button for saving.
+        None if options.web => (default_save_path(player.package())?, String::new()),
+        None => (default_save_path(player.package())?, SAVE_HINT.to_owned()),
+    };
     let state = search(&player, options)?;
     let Some(found) = state.repros.iter().min_by_key(|found| found.complexity()) else {
         print(&no_failure_message(&state))?;
         return Ok(false);
-    };
-    let (path, note) = match destination {
-        Some(destination) => destination,
-        // The page has a button for saving.
-        None if options.web => (default_save_path(player.package())?, String::new()),
-        None => (default_save_path(player.package())?, SAVE_HINT.to_owned()),
     };
     let source = Scenario { name: escaped_name(&path).into_owned(), lines: scenario_lines(found) };
     // Both save and print the script, so that it survives a closed output or a full disk.

@@ -76,7 +76,11 @@ impl<'a> Worker<'a> {
                 Err(RecvTimeoutError::Timeout) => break End::Flooded,
                 Err(RecvTimeoutError::Disconnected) => {
                     let status = process.child.wait()?;
-                    if script.servers == 0 {
+                    // Ctrl-C still reaches a new process until it has its own process group.
+                    // Like a run that takes too long, this one has no verdict.
+                    if script.servers == 0 && crate::platform::is_ended_by_user(status) {
+                        break End::Flooded;
+                    } else if script.servers == 0 {
                         bail!("the test binary ended ({status}); try `cargo test -p {package}`");
                     }
                     let why = format!("the process has ended ({status})");
