@@ -22,7 +22,7 @@ deny_warnings=(-D warnings -D deprecated_in_future)
 # cases also fails if it plays less than its package's percentage of them whole.
 # shellcheck disable=SC2034
 strict=(env DENY_WARNINGS_OF=plain-tests
-    MIN_WHOLE_CASES="plain-tests:96 raft:96 shardkv:96 shardkv1:88")
+    MIN_WHOLE_CASES="plain-tests:96 raft:96 shardkv:96 shardkv1:88 shardtxn:96")
 
 fail() {
     printf 'error: %s\n' "$1" >&2

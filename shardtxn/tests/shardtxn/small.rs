@@ -17,6 +17,9 @@ use crate::harness::{Calls, Client, Harness, Shape, gid, key, ms, reference};
 /// The last save that a case can name. Our solutions make a quarter as many.
 const MAX_SAVES: u64 = 60;
 
+/// Two of a group's three servers must save each of the vote, the decision and its execution.
+const MIN_SAVES: u64 = 6;
+
 /// Without faults, a transaction has returned and released its locks by then (rules 13 and 17).
 const TRANSACTION_TIME: Duration = Duration::from_secs(5);
 
@@ -53,6 +56,8 @@ fn small_crashes_X() {
             scene.h.start_group(g);
         } else if let Some(leader) = group.leader() {
             group.crash(leader);
+        } else {
+            ctx.cut_case_short("the group had no leader to crash");
         }
         ctx.hint_if_stuck(
             "a new leader must continue the open transactions (rule 20). Raft applies their \
@@ -179,6 +184,10 @@ impl Scene {
         if begin.elapsed() >= TRANSACTION_TIME {
             // All cases are the same run up to their fault, so no later save happens either.
             ctx.omit_later_cases();
+            // Otherwise this is the regular last case, whose fault follows the complete swap.
+            if save <= MIN_SAVES || !swapper.is_finished() {
+                ctx.cut_case_short("the swap did not make the save that the case names");
+            }
         } else if save == MAX_SAVES && !swapper.is_finished() {
             ctx.warn(&format!(
                 "the cases disturb only the first {MAX_SAVES} saves of a transaction"
