@@ -234,6 +234,7 @@ mod tests {
             ("as labelled", "", &diff, "the patch adds no line `split!(...)`"),
             ("as labelled", "", &unlabelled, "lacks a name or the label"),
             ("as labelled", "Missed: a b\n", &split, "`Missed:` names b, which is not a split"),
+            ("as labelled", "Needs views: a b\n", &split, "names b, which is not a bug"),
             ("as labelled", "Caught: a\n", &split, "the form is `BUG in TEST`"),
             ("as labelled", "Caught: a in t\nCaught: a in u\n", &split, "a has a test already"),
             ("as labelled", "Plan: a\n", &split, "the form is `CHAPTER with PREFIX`"),

@@ -14,8 +14,6 @@ use crate::runner::{Clock, Runner};
 pub(super) struct Runners {
     pub(super) with_views: Runner,
     pub(super) without_views: Runner,
-    /// Whether the user has asked what the tests catch without views.
-    retries_without_views: bool,
 }
 
 impl Runners {
@@ -34,19 +32,16 @@ impl Runners {
             runner.checks_state = has_views;
             anyhow::Ok(runner)
         };
-        Ok(Runners {
-            with_views: runner(true)?,
-            without_views: runner(false)?,
-            retries_without_views: options.without_views,
-        })
+        Ok(Runners { with_views: runner(true)?, without_views: runner(false)? })
     }
+}
 
-    /// Returns the runner for a second search, if a view has caused this failure. Views do not
-    /// change a run, so any other failure happens without them too.
-    pub(super) fn for_retry_without_views(&self, kind: FailureKind) -> Option<&Runner> {
-        let retries = self.retries_without_views && kind == FailureKind::BrokenRule;
-        retries.then_some(&self.without_views)
-    }
+/// Says that only views catch a bug, although its patch does not declare that.
+pub(super) fn report_undeclared_views(bug: &str) {
+    printing::error_line!(
+        "{bug}: the tests catch it only with views, which grades do not use; \
+         add a test that catches it, or the line `Needs views:` to its patch"
+    );
 }
 
 /// Returns whether a failure is a verdict on the code. If our timeout or the machine has ended

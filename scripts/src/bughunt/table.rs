@@ -81,7 +81,8 @@ fn abridge_message(message: &str) -> String {
 /// Returns the cells of the course's tests and of the torture tests.
 fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
-        let Verdict { caught, seeds, cpu_secs, unfinished, needs_views } = &verdicts[suite];
+        let Verdict { has_run, caught, seeds, cpu_secs, unfinished, needs_views } =
+            &verdicts[suite];
         match caught {
             Some(caught) if caught.is_false_alarm => {
                 format!("false alarm: {} fails without the bug too, seed {seeds}", caught.test)
@@ -92,6 +93,7 @@ fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
                 let views = if *needs_views { ", only with views" } else { "" };
                 format!("{test}, seed {seeds}, {cpu_secs:.1} s{causes}{views}")
             }
+            None if !has_run => "not run".to_owned(),
             None if !unfinished.is_empty() => {
                 format!("{UNFINISHED_PREFIX}{}", unfinished.join(", "))
             }
@@ -222,7 +224,7 @@ mod tests {
 
     #[test]
     fn too_few_seeds_are_reported_as_undecided() {
-        let passed = |seeds| Verdict { seeds, cpu_secs: 1.0, ..Verdict::default() };
+        let passed = |seeds| Verdict { has_run: true, seeds, cpu_secs: 1.0, ..Verdict::default() };
         let cells = verdict_cells(&[passed(50), passed(50)]);
         assert_eq!(cells, ["not decided in 50 seeds, 1 s", "missed in 50 seeds, 1 s"]);
         let rows = [

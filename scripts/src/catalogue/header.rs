@@ -46,8 +46,21 @@ pub(crate) struct Switch {
     pub(crate) label: Effect,
     /// Whether the tests are known to miss it.
     pub(crate) is_known_miss: bool,
+    /// Whether the tests are known to catch it only with the servers' views.
+    pub(crate) needs_views: bool,
     /// The test that must catch it. Without one, any test may.
     pub(crate) test: Option<String>,
+}
+
+impl Switch {
+    fn new(name: &str, label: Effect) -> Self {
+        let name = name.to_owned();
+        Switch { name, label, is_known_miss: false, needs_views: false, test: None }
+    }
+
+    pub(crate) fn must_fail_without_views(&self) -> bool {
+        self.label != Effect::Harmless && !self.is_known_miss && !self.needs_views
+    }
 }
 
 /// The declared effect of a switch.
@@ -74,6 +87,14 @@ pub(crate) struct Bug {
     pub(crate) kind: BugKind,
     /// The only cause that a failure report may name. Without it, a report may name any.
     pub(crate) cause: Option<String>,
+    /// Whether the tests are known to catch it only with the servers' views.
+    pub(crate) needs_views: bool,
+}
+
+impl Bug {
+    pub(crate) fn must_fail_without_views(&self) -> bool {
+        self.kind != BugKind::Cost && !self.needs_views
+    }
 }
 
 /// The kind of guarantee that a bug breaks.
@@ -121,6 +142,10 @@ impl Expectation {
                 while let Some(line) = fields.optional_field("Caught") {
                     assign_test(&mut splits, line).with_context(|| format!("`Caught: {line}`"))?;
                 }
+                let names = fields.optional_field("Needs views").unwrap_or_default();
+                for name in names.split_whitespace() {
+                    declare_views(&mut splits, name)?;
+                }
                 if splits.is_empty() {
                     bail!("the patch adds no line `split!(...)` and no call `breaks(...)`");
                 }
@@ -167,8 +192,20 @@ impl<'a> HeaderParser<'a> {
         if cause.as_deref().is_some_and(|cause| !cause::NAMES.contains(&cause)) {
             bail!("`Cause:` is not one of {}", cause::NAMES.join(", "));
         }
-        let package = name.split('/').next().unwrap_or(name).to_owned();
-        Ok(Bug { package, name: name.to_owned(), text: text.to_owned(), guarantee, kind, cause })
+        let needs_views = match self.optional_field("Needs views") {
+            None => false,
+            Some("yes") => true,
+            Some(_) => bail!("`Needs views:` is not yes"),
+        };
+        Ok(Bug {
+            package: name.split('/').next().unwrap_or(name).to_owned(),
+            name: name.to_owned(),
+            text: text.to_owned(),
+            guarantee,
+            kind,
+            cause,
+            needs_views,
+        })
     }
 
     /// Parses the `Plan:` lines, each with its `Step:` lines.
@@ -228,8 +265,8 @@ fn parse_switches(diff: &str, missed: &str) -> Result<Vec<Switch>> {
     let mut splits: Vec<Switch> = Vec::new();
     let mut add = |name: &str, label| {
         if splits.iter().all(|split| split.name != name) {
-            let is_known_miss = missed.contains(&name);
-            splits.push(Switch { name: name.to_owned(), label, is_known_miss, test: None });
+            splits
+                .push(Switch { is_known_miss: missed.contains(&name), ..Switch::new(name, label) });
         }
     };
     for line in diff.lines().filter_map(|line| line.strip_prefix('+')).map(str::trim) {
@@ -256,12 +293,7 @@ fn assign_test(splits: &mut Vec<Switch>, line: &str) -> Result<()> {
     let name = name.trim().to_owned();
     let position = splits.iter().position(|split| split.name == name).unwrap_or(splits.len());
     if position == splits.len() {
-        splits.push(Switch {
-            name: name.clone(),
-            label: Effect::Harmful,
-            is_known_miss: false,
-            test: None,
-        });
+        splits.push(Switch::new(&name, Effect::Harmful));
     }
     let split = splits[position].clone();
     if split.test.is_some() {
@@ -269,5 +301,15 @@ fn assign_test(splits: &mut Vec<Switch>, line: &str) -> Result<()> {
     }
     let with_test = |test: &str| Switch { test: Some(test.to_owned()), ..split.clone() };
     splits.splice(position..=position, tests.split_whitespace().map(with_test));
+    Ok(())
+}
+
+fn declare_views(splits: &mut [Switch], name: &str) -> Result<()> {
+    if splits.iter().all(|split| split.name != name || split.label == Effect::Harmless) {
+        bail!("`Needs views:` names {name}, which is not a bug");
+    }
+    for split in splits {
+        split.needs_views |= split.name == name;
+    }
     Ok(())
 }

@@ -80,6 +80,19 @@ fn a_report_that_names_another_cause_sets_the_status() {
 }
 
 #[test]
+fn first_catch_skips_the_other_suite_and_still_tries_later_seeds() {
+    let sandbox = Sandbox::new(&[VOTES_TWICE]);
+    let stderr = sandbox.run(0, "--first-catch").stderr;
+    assert!(stderr.contains("course: not decided in 1 seed, "), "{stderr}");
+    assert!(stderr.contains("torture: votes_once_X, seed 3, "), "{stderr}");
+
+    let tests = sandbox.read("raft/tests/raft.rs");
+    sandbox.write("raft/tests/raft.rs", &tests.replace("seed() < 3", "seed() < 1"));
+    let stderr = sandbox.run(0, "--first-catch").stderr;
+    assert!(stderr.contains("course: not run; torture: votes_once_X, seed 1, "), "{stderr}");
+}
+
+#[test]
 fn a_test_that_fails_without_the_bug_is_a_false_alarm() {
     let sandbox = Sandbox::new(&[SLOW_BUG]);
     let tests = sandbox.read("raft/tests/raft.rs");

@@ -244,10 +244,20 @@ fn a_timeout_catches_no_bug() {
     assert!(stderr.contains("course: not decided: no verdict from majority_2A;"), "{stderr}");
 }
 
+/// Adds a line to the end of a patch's header.
+fn declare(sandbox: &Sandbox, patch: &str, line: &str) {
+    let path = format!("course/bugs/{patch}.patch");
+    sandbox.write(&path, &sandbox.read(&path).replacen("\n\n", &format!("\n{line}\n\n"), 1));
+}
+
 #[test]
-fn rules_caught_only_by_state_checks_are_listed() {
+fn a_rule_that_needs_views_must_be_declared() {
     let sandbox =
         sandbox(&[("rules/vote", "as labelled", "", &code_breaking_rules(INVARIANT_VIOLATION))]);
+    let stderr = sandbox.run(1, "rules").stderr;
+    assert!(stderr.contains("vote:1: the tests catch it only with views"), "{stderr}");
+
+    declare(&sandbox, "rules/vote", "Needs views: vote:1");
     let stdout = sandbox.run(0, "rules --without-views").stdout;
     let lines = "| vote:1 | breaks | votes_X, seed 1; without views: not caught |\n\
                  | vote:2 | breaks | votes_X, seed 1 |\n\
@@ -256,9 +266,13 @@ fn rules_caught_only_by_state_checks_are_listed() {
 }
 
 #[test]
-fn bugs_caught_only_by_state_checks_are_listed() {
+fn a_bug_that_needs_views_must_be_declared() {
     let code = format!("{INVARIANT_VIOLATION} servers / 2");
     let sandbox = Sandbox::new(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
+    let stderr = sandbox.run(1, "--seeds 1 --first-catch").stderr;
+    assert!(stderr.contains("raft/seen: the tests catch it only with views"), "{stderr}");
+
+    declare(&sandbox, "raft/seen", "Needs views: yes");
     let stdout = sandbox.run(0, "--seeds 1 --without-views").stdout;
     let line = "2 caught, 1 of them also without views; only with views: raft/seen\n";
     assert!(stdout.ends_with(line), "{stdout}");
