@@ -184,7 +184,7 @@ impl Scene {
         if begin.elapsed() >= TRANSACTION_TIME {
             // All cases are the same run up to their fault, so no later save happens either.
             ctx.omit_later_cases();
-            // Otherwise this is the regular last case, whose fault follows the complete swap.
+            // The regular last case is whole: its fault follows the complete swap.
             if save <= MIN_SAVES || !swapper.is_finished() {
                 ctx.cut_case_short("the swap did not make the save that the case names");
             }
