@@ -1,5 +1,5 @@
 //! Checks the module layering. No module imports a command (a public module of this library),
-//! except its own submodules, and the tester's folders import only lower ones.
+//! except its own submodules, and the folders of the tester and of `story` import only lower ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -56,24 +56,56 @@ fn the_folders_of_the_tester_import_only_lower_ones() {
     assert_eq!(module_of("Cluster", &library), "cluster");
     let mut wrong = Vec::new();
     for (level, layer) in LAYERS.iter().enumerate() {
-        let folder = sources.join(layer);
-        for file in files_in(&folder).into_iter().chain([folder.with_extension("rs")]) {
-            let module = file.strip_prefix(&sources).unwrap().with_extension("");
-            // An exported macro runs in the crate of a test.
-            let code = fs::read_to_string(&file).unwrap().replace("$crate", "tester");
-            for name in imports(code.parse().unwrap(), module.iter().count()) {
-                let owner = module_of(&name, &library);
-                let is_higher =
-                    LAYERS[level + 1..].contains(&owner) || WHOLE_CRATE.contains(&owner);
-                let is_allowed =
-                    UPWARDS.iter().any(|it| module == Path::new(it.0) && owner == it.1);
-                if is_higher && !is_allowed && !module.ends_with("tests") {
-                    wrong.push(format!("{} imports crate::{name}", module.display()));
-                }
+        for (module, name) in imports_of_folder(&sources, layer) {
+            let owner = module_of(&name, &library);
+            let is_higher = LAYERS[level + 1..].contains(&owner) || WHOLE_CRATE.contains(&owner);
+            let is_allowed = UPWARDS.iter().any(|it| module == Path::new(it.0) && owner == it.1);
+            if is_higher && !is_allowed && !module.ends_with("tests") {
+                wrong.push(format!("{} imports crate::{name}", module.display()));
             }
         }
     }
     assert!(wrong.is_empty(), "the order is {LAYERS:?}, but:\n{}", wrong.join("\n"));
+}
+
+/// All top modules of `story`, the lowest first.
+const STORY_LAYERS: [&str; 7] =
+    ["collections", "text", "steps", "selection", "no_progress", "render", "search"];
+
+#[test]
+fn the_folders_of_story_import_only_lower_ones() {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../kit/story/src");
+    let mut wrong = Vec::new();
+    for entry in fs::read_dir(&sources).unwrap() {
+        let path = entry.unwrap().path().with_extension("");
+        if !path.ends_with("lib") && !STORY_LAYERS.iter().any(|layer| path.ends_with(layer)) {
+            wrong.push(format!("{} is in no layer", path.display()));
+        }
+    }
+    for (level, layer) in STORY_LAYERS.iter().enumerate() {
+        for (module, name) in imports_of_folder(&sources, layer) {
+            if !STORY_LAYERS[..=level].contains(&&*name) {
+                wrong.push(format!("{} imports crate::{name}", module.display()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "the order is {STORY_LAYERS:?}, but:\n{}", wrong.join("\n"));
+}
+
+/// Returns each import of a top module and its submodules: who imports, and what.
+fn imports_of_folder(sources: &Path, name: &str) -> Vec<(PathBuf, String)> {
+    let folder = sources.join(name);
+    let mut files = if folder.is_dir() { files_in(&folder) } else { Vec::new() };
+    files.push(folder.with_extension("rs"));
+    let mut all = Vec::new();
+    for file in files {
+        let module = file.strip_prefix(sources).unwrap().with_extension("");
+        // An exported macro runs in the crate of a test.
+        let code = fs::read_to_string(&file).unwrap().replace("$crate", "tester");
+        let names = imports(code.parse().unwrap(), module.iter().count());
+        all.extend(names.into_iter().map(|name| (module.clone(), name)));
+    }
+    all
 }
 
 /// Returns the module from which a library exports a name, or else the name.

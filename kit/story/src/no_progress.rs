@@ -10,7 +10,6 @@ mod faults;
 mod loops;
 mod message_stats;
 mod operations;
-mod render;
 mod rpc_stats;
 mod service_calls;
 mod states;
@@ -22,14 +21,14 @@ use record::step::{Fault, Step, What};
 use record::story::Story;
 use record::{FailureKind, Finding};
 
-use crate::heuristics;
-use crate::state_table::Fields;
 use crate::steps::{MILLISECOND, Party};
+use crate::text::heuristics;
+use crate::text::state_table::Fields;
 
-pub(crate) use render::{bullets, describe_groups, lines, paragraph, servers_by_value};
+pub(crate) use rpc_stats::MIN_LOOP_CALLS;
 
 /// The threshold for a long wait. Also the minimum period to summarize, unless the run is shorter.
-const LONG_WAIT_NANOS: u64 = 1_000_000_000;
+pub(crate) const LONG_WAIT_NANOS: u64 = 1_000_000_000;
 
 /// Collects statistics about the period without progress at the end of a run.
 #[derive(Debug, Default)]
@@ -312,39 +311,4 @@ impl Progress {
             format!("calls and changes that seem to concern shard {shard} (all may be correct):");
         (!lines.is_empty()).then(|| [vec![heading], lines].concat())
     }
-}
-
-/// Writes servers in ascending order as `S0 S2`, and three or more in a row as `S3-S5`.
-pub(crate) fn server_list(ids: impl IntoIterator<Item = u64>) -> String {
-    let ids = Vec::from_iter(crate::collections::set(ids));
-    let mut names = Vec::new();
-    for row in ids.chunk_by(|one, next| one + 1 == *next) {
-        match row {
-            [first, _, .., last] => names.push(format!("S{first}-S{last}")),
-            _ => names.extend(row.iter().map(|id| format!("S{id}"))),
-        }
-    }
-    names.join(" ")
-}
-
-/// Run-length encodes a long list of numbers, as in `[101 (9 times), 100]`.
-pub(crate) fn run_length_encode(value: &str) -> String {
-    let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
-    let items = Vec::from_iter(inner.unwrap_or_default().split(", "));
-    if items.len() < 8 || items.iter().any(|item| item.parse::<i64>().is_err()) {
-        return value.to_owned();
-    }
-    let mut runs = Vec::new();
-    for run in items.chunk_by(|one, next| one == next) {
-        runs.push(if run.len() < 5 {
-            run.join(", ")
-        } else {
-            format!("{} ({} times)", run[0], run.len())
-        });
-    }
-    format!("[{}]", runs.join(", "))
-}
-
-fn fmt_secs(nanos: u64) -> String {
-    format!("{:.2} s", nanos as f64 / 1e9)
 }

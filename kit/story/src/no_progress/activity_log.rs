@@ -6,7 +6,8 @@ use record::step::{Step, What};
 
 use super::rpc_stats::RpcStats;
 use super::threads::Threads;
-use super::{LONG_WAIT_NANOS, MILLISECOND, fmt_secs, message_stats};
+use super::{LONG_WAIT_NANOS, MILLISECOND, message_stats};
+use crate::text::fmt_secs;
 
 /// The maximum number of entries in a log, and of threads that have a log.
 const MAX_ENTRIES: usize = 40;

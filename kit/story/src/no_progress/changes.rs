@@ -8,11 +8,12 @@ use record::step::Step;
 
 use super::service_calls::Names;
 use super::states::States;
-use super::{fmt_secs, server_list};
-use crate::heuristics::{Counter, counter_kind, is_previous_config, mentions_config, shard_items};
-use crate::layout::collapse;
-use crate::payload;
-use crate::steps::group;
+use crate::text::heuristics::{
+    Counter, counter_kind, is_previous_config, mentions_config, shard_items,
+};
+use crate::text::layout::collapse;
+use crate::text::servers::{group, server_list};
+use crate::text::{fmt_secs, payload};
 
 /// A change with longer values shows only the field's name.
 const MAX_VALUE_LEN: usize = 24;

@@ -9,10 +9,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use record::progress::Stretch;
 use record::step::{Step, What};
 
+use super::Progress;
 use super::rpc_stats::{LinkKey, MIN_LOOP_CALLS};
 use super::threads::Threads;
-use super::{Progress, fmt_secs, server_list};
 use crate::steps::Party;
+use crate::text::fmt_secs;
+use crate::text::servers::server_list;
 
 /// A leader's calls to a healthy follower must not hide those that another follower rejects.
 const MAX_CONSENSUS_LINKS: usize = 3;

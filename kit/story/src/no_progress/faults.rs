@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use record::step::{Fault, Parties, describe_fault};
 
-use super::{fmt_secs, server_list};
+use crate::text::fmt_secs;
+use crate::text::servers::server_list;
 
 #[derive(Debug, Default)]
 pub(super) struct Faults {

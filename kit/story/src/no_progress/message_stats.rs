@@ -6,9 +6,9 @@ use record::debug::split;
 use record::payload_text::{Ids, fields, is_id, is_null, message_among};
 use record::progress::Messages;
 
-use crate::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
-use crate::layout::collapse;
-use crate::payload;
+use crate::text::heuristics::{self, CONFIG_NUM_FIELD, leaf_name};
+use crate::text::layout::collapse;
+use crate::text::payload;
 
 /// A longer word is data, and not the name of a variant.
 const MAX_VARIANT_LEN: usize = 24;
@@ -174,7 +174,7 @@ fn abbreviate(value: &str) -> String {
     // A short list of numbers, such as a configuration, says more than its length.
     let is_short = value.len() <= 60 && !value.contains('{');
     if is_short {
-        return super::run_length_encode(value);
+        return payload::run_length_encode(value);
     }
     if let Some(num) = heuristics::json_config_number(value) {
         return format!("{{{CONFIG_NUM_FIELD}={num} ..}}");

@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use record::step::{Site, Step, What};
 
+use super::LONG_WAIT_NANOS;
 use super::message_stats::{MessageStats, shards_of};
 use super::rpc_stats::{PendingCall, RpcStats};
-use super::{LONG_WAIT_NANOS, fmt_secs};
 use crate::collections::IdMap;
-use crate::layout::collapse;
-use crate::payload;
-use crate::rejections::is_wrong_leader;
-use crate::render::WIDTH;
 use crate::steps::Party;
+use crate::text::layout::collapse;
+use crate::text::rejections::is_wrong_leader;
+use crate::text::{WIDTH, fmt_secs, payload};
 
 /// The number of recent requests kept for each operation.
 const MAX_REQUESTS: usize = 7;

@@ -15,7 +15,7 @@ use crate::steps::Party;
 /// The reply kinds counted separately for each link. The last one absorbs any further kinds.
 const MAX_REPLY_KINDS: usize = 6;
 
-pub(super) const MIN_LOOP_CALLS: u64 = 10;
+pub(crate) const MIN_LOOP_CALLS: u64 = 10;
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct LinkKey {

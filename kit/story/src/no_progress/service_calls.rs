@@ -9,13 +9,15 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use record::progress::Link;
 
+use super::LONG_WAIT_NANOS;
 use super::faults::Faults;
 use super::message_stats::{MessageStats, reply_kind};
 use super::operations::format_reply;
 use super::rpc_stats::{LinkKey, Outcomes, PendingCall};
-use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::collections::set;
-use crate::steps::{Party, group};
+use crate::steps::Party;
+use crate::text::fmt_secs;
+use crate::text::servers::{group, server_list};
 
 /// A caller that retries has few different requests: at most one for each shard.
 const MAX_RETRIED_REQUESTS: usize = 12;

@@ -9,9 +9,9 @@ use record::step::Step;
 
 use super::MILLISECOND;
 use super::faults::Faults;
-use crate::heuristics::{Counter, counter_kind};
-use crate::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
-use crate::{payload, render};
+use crate::text::heuristics::{Counter, counter_kind};
+use crate::text::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
+use crate::text::{WIDE_LIST_BYTES, payload};
 
 #[derive(Debug, Default)]
 struct State {
@@ -83,10 +83,8 @@ impl States {
         let all = self.servers.iter().flat_map(|(id, it)| it.values.iter().map(move |it| (id, it)));
         let (id, (name, value)) = all.rev().max_by_key(|(_, (_, value))| value.len())?;
         let value = payload::plain_field(name, value);
-        let contents = without_middle(
-            &payload::shorten(&value, render::WIDE_LIST_BYTES, &[]),
-            2 * MAX_VALUE_LEN,
-        );
+        let contents =
+            without_middle(&payload::shorten(&value, WIDE_LIST_BYTES, &[]), 2 * MAX_VALUE_LEN);
         (value.len() > MAX_VALUE_LEN)
             .then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }

@@ -7,8 +7,10 @@ use super::operations::Operation;
 use super::rpc_stats::RpcStats;
 use super::states::States;
 use super::threads::Threads;
-use super::{LONG_WAIT_NANOS, MILLISECOND, fmt_secs, server_list};
+use super::{LONG_WAIT_NANOS, MILLISECOND};
 use crate::steps::Party;
+use crate::text::fmt_secs;
+use crate::text::servers::server_list;
 
 /// Describes the relevant blocked threads, each at most once.
 pub(super) struct WaitReporter<'a> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use record::description::{self, Change};
 use record::payload_text::plain_among;
 
-use super::{Event, Kind, Party, Steps, site_of};
+use super::{Event, Kind, LATE_NANOS, Party, Steps, site_of};
 
 /// A thread's changes belong to one step only within this time.
 const MILLISECOND: u64 = 1_000_000;
@@ -127,7 +127,7 @@ impl Steps {
                     .any(|(server, old, _)| *server == peer && old.path == new.path)
             };
             let is_quick = thread.last_reply_step.is_some() || event.t < earlier.t + MILLISECOND;
-            let is_late = event.t > earlier.t + crate::run_stats::LATE_NANOS;
+            let is_late = event.t > earlier.t + LATE_NANOS;
             let is_in_order = last_change_step.is_none_or(|other| other <= step);
             if is_quick
                 && !is_late

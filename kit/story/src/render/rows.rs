@@ -3,14 +3,13 @@
 use printing::{escaped, without_middle};
 use record::story::{Passage, Story};
 
-use crate::layout::wrap_after;
-use crate::render::{Length, WIDTH, fmt_secs};
-use crate::{collections, final_states};
+use crate::collections;
+use crate::render::final_states;
+use crate::text::wrap::wrap_after;
+use crate::text::{Annotate, Length, WIDTH, fmt_time};
 
 /// A long key keeps this many characters at each end.
 const KEY_HEAD_TAIL_CHARS: usize = 25;
-
-pub(crate) type Annotate<'a> = &'a dyn Fn(&str) -> String;
 
 /// Consecutive rows of a report, such as those of one step.
 #[doc(hidden)]
@@ -45,15 +44,15 @@ fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
         return vec![plain(story.account.iter().map(|line| annotate(line)).collect())];
     }
     if let Some(stretch) = &story.stretch {
-        return vec![plain(crate::no_progress::lines(story, stretch, length, annotate))];
+        return vec![plain(super::no_progress::lines(story, stretch, length, annotate))];
     }
     let is_brief = length == Length::Core;
     let shown = Vec::from_iter(story.steps.iter().filter(|it| !(is_brief && it.is_extra)));
     let Some(last) = shown.last() else { return Vec::new() };
     let has_table = is_brief && !story.columns.is_empty();
     let [digits, seconds] = match length {
-        Length::Core if has_table => [last.number.to_string().len().max(4), fmt_secs(last.t).len()],
-        Length::Core => [last.number.to_string().len(), fmt_secs(last.t).len()],
+        Length::Core if has_table => [last.number.to_string().len().max(4), fmt_time(last.t).len()],
+        Length::Core => [last.number.to_string().len(), fmt_time(last.t).len()],
         Length::Whole => [6, 7],
     };
     let mut blocks = vec![plain(heading(story, &shown))];
@@ -67,7 +66,7 @@ fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
         let is_deciding = story.deciding.is_some_and(|(from, to)| (from..=to).contains(&passage.t));
         let number = passage.number;
         let number = if is_deciding { format!(">{number:5}") } else { number.to_string() };
-        let mut head = format!("{number:>digits$} {:>seconds$} ", fmt_secs(passage.t));
+        let mut head = format!("{number:>digits$} {:>seconds$} ", fmt_time(passage.t));
         let text =
             if is_brief && !passage.brief.is_empty() { &passage.brief } else { &passage.text };
         let mut rows = Vec::new();

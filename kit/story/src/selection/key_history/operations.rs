@@ -6,10 +6,10 @@ use record::payload_text::is_id;
 use record::{Finding, SuspectWrite};
 
 use super::groups::Groups;
-use crate::payload::{self, strings};
-use crate::rejections::Rejections;
-use crate::run_stats::{LATE_NANOS, Run};
-use crate::steps::Kind;
+use crate::steps::run_stats::Run;
+use crate::steps::{Kind, LATE_NANOS};
+use crate::text::payload::{self, strings};
+use crate::text::rejections::Rejections;
 
 /// How many of an operation's first calls, and of its last calls, are shown.
 const HEAD_TAIL_CALLS: usize = 2;
@@ -103,7 +103,7 @@ impl<'a> Operations<'a> {
         let all = Vec::from_iter(self.for_key(key));
         let rejected = all.iter().rev().filter(|it| self.run[it.start].is_rejected);
         let mut shown = Vec::from_iter(rejected.take(super::PRIORITY_WRITES));
-        if all.len() <= crate::brief::KEY_HISTORY_LINES {
+        if all.len() <= super::KEY_HISTORY_LINES {
             shown.extend(all.iter().rev());
         }
         shown

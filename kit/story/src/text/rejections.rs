@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use record::debug::split;
 use record::payload_text::is_null;
 
-use crate::heuristics;
+use crate::text::heuristics;
+use crate::text::payload::message;
 
 #[derive(Default)]
 pub(crate) struct Rejections<'a> {
@@ -39,7 +40,7 @@ impl<'a> Rejections<'a> {
     }
 }
 
-/// Returns the flag that suggests a rejection in a [`message`](crate::message), such as `ok=false`.
+/// Returns the flag that suggests a rejection in a [`message`], such as `ok=false`.
 #[doc(alias = "rejection")]
 pub fn refusal(reply: &str) -> Option<&str> {
     // A variant comes before its contents, which say more.
@@ -50,7 +51,7 @@ pub fn refusal(reply: &str) -> Option<&str> {
 
 /// Returns whether a JSON reply looks like a rejection by a server that is not the leader.
 pub(crate) fn is_wrong_leader(json: &str) -> bool {
-    let reply = crate::message(json);
+    let reply = message(json);
     // An error without fields, such as rsm's `NotLeader`, is recorded like `()`.
     reply.strip_prefix("Err=").is_some_and(is_null)
         || Rejections::default().flags(&reply).into_iter().any(heuristics::mentions_leader)
@@ -102,7 +103,7 @@ mod tests {
             (r#"{"err":null,"wrong_leader":false,"role":"Leader"}"#, None, false),
             (r#"{"err":"OK","replies":{"7":{"err":"NoKey"}}}"#, None, false),
         ] {
-            assert_eq!(refusal(&crate::message(json)), flag, "{json}");
+            assert_eq!(refusal(&message(json)), flag, "{json}");
             assert_eq!(is_wrong_leader(json), wrong_leader, "{json}");
         }
         let mut learned = Rejections::default();

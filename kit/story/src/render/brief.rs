@@ -2,17 +2,16 @@
 
 use printing::without_middle;
 
-use crate::evidence::Evidence;
-use crate::key_history::key_remark;
-use crate::key_history::table::{self, Table};
-use crate::layout::{Layout, Priority};
-use crate::payload::{has_key, shorten};
-use crate::render::{
-    HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, fields, layout_saved, layout_step, ranked_change,
-};
-use crate::run_stats::Run;
+use crate::render::key_table::{self, Table};
+use crate::render::step::{layout_saved, layout_step, ranked_change};
+use crate::selection::evidence::Evidence;
+use crate::selection::key_history::{KEY_HISTORY_LINES, key_remark};
+use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Step};
-use crate::{collections, heuristics, selection};
+use crate::text::layout::{Layout, Priority};
+use crate::text::payload::{fields, has_key, shorten};
+use crate::text::{HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, heuristics};
+use crate::{collections, selection};
 
 /// The room after a step's number and time.
 pub(crate) const TEXT_WIDTH: usize = WIDTH - 13;
@@ -22,7 +21,6 @@ pub(crate) const TEXT_WIDTH: usize = WIDTH - 13;
 const BUDGET_WIDTH: usize = 81;
 const REPORT_LINES: usize = 14;
 const BREACH_LINES: usize = 9;
-pub(crate) const KEY_HISTORY_LINES: usize = 16;
 
 /// So many of the most important steps get more room.
 const MAIN_STEPS: usize = 2;
@@ -66,7 +64,7 @@ pub(crate) struct Briefs<'a> {
 
 impl<'a> Briefs<'a> {
     pub(crate) fn new(run: &'a Run, shown: &'a [usize], evidence: &'a Evidence) -> Self {
-        let table = table::format(run, shown, evidence).unwrap_or_default();
+        let table = key_table::format(run, shown, evidence).unwrap_or_default();
         Briefs { run, shown, evidence, files: unambiguous_file_names(run), table }
     }
 

@@ -7,9 +7,9 @@ use record::debug;
 use super::TargetKey;
 use super::groups::Groups;
 use super::operations::{Operation, Operations, caller_got_reply};
-use crate::run_stats::Run;
+use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Step};
-use crate::{heuristics, payload};
+use crate::text::{heuristics, payload};
 
 #[derive(Default)]
 pub(super) struct Transfers {

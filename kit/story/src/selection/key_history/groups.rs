@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::run_stats::{LATE_NANOS, Run};
-use crate::steps::{Party, Step, group};
+use crate::steps::run_stats::Run;
+use crate::steps::{LATE_NANOS, Party, Step};
+use crate::text::servers::group;
 
 pub(crate) struct Groups<'a> {
     run: &'a Run,

@@ -7,17 +7,11 @@ use std::ops::Index;
 use record::description::Change;
 
 use crate::collections;
-use crate::payload;
-use crate::steps::{Kind, Party, Step, Steps};
-
-/// A message that takes longer than this is late.
-pub(crate) const LATE_NANOS: u64 = 60_000_000;
+use crate::steps::{Kind, LATE_NANOS, NEW_SERVICE, Party, Step, Steps};
+use crate::text::payload;
 
 /// Only this many tokens of a step count, since a snapshot has something in common with all steps.
 const MAX_TOKENS: usize = 60;
-
-/// The label of the step in which a new service replaces an earlier one.
-pub(crate) const NEW_SERVICE: &str = "new service";
 
 /// All steps of a run, with statistics. Steps are identified by their index.
 #[derive(Debug)]

@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 
 use record::payload_text::is_id;
 
-use crate::brief::TEXT_WIDTH;
-use crate::evidence::Evidence;
-use crate::payload::{self, shorten, shorten_apart};
-use crate::render::{WIDE_LIST_BYTES, fields, remarks};
-use crate::run_stats::Run;
-use crate::{collections, table};
+use crate::collections;
+use crate::render::brief::TEXT_WIDTH;
+use crate::render::step::remarks;
+use crate::selection::evidence::Evidence;
+use crate::steps::run_stats::Run;
+use crate::text::payload::{self, fields, shorten, shorten_apart};
+use crate::text::{WIDE_LIST_BYTES, heuristics, table};
 
 #[derive(Default)]
 pub(crate) struct Table {
@@ -47,7 +48,7 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
                 && values.iter().any(|id| run[it].text.contains(&format!("{name}={id}")))
         };
         if shown.iter().any(is_forwarded)
-            || !(crate::heuristics::mentions_clerk(name) && identifies(&values, &callers))
+            || !(heuristics::mentions_clerk(name) && identifies(&values, &callers))
         {
             let column = [name.to_owned()].into_iter().chain(shorten_apart(&values, &short));
             cells.iter_mut().zip(column).for_each(|(row, cell)| row.push(cell));

@@ -8,10 +8,9 @@ use record::description;
 use record::payload_text::{Ids, plain_among};
 use record::progress::Field;
 
-use crate::heuristics::{self, shard_items};
-use crate::layout::collapse;
-use crate::no_progress::run_length_encode;
-use crate::payload::{self, hide_binary, shorten_apart};
+use crate::text::heuristics::{self, shard_items};
+use crate::text::layout::collapse;
+use crate::text::payload::{self, hide_binary, run_length_encode, shorten_apart};
 
 /// Longer values are summarized.
 pub(crate) const MAX_VALUE_LEN: usize = 64;

@@ -1,7 +1,7 @@
 //! Estimates which earlier steps of a simulated run caused a given step.
 
-use crate::run_stats::Run;
-use crate::selection::Candidate;
+use crate::selection::scoring::Candidate;
+use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Party};
 
 /// How many earlier steps of a server or client are considered as causes.

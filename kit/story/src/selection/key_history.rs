@@ -5,7 +5,6 @@
 
 pub(crate) mod groups;
 mod operations;
-pub(crate) mod table;
 mod transfers;
 mod value_changes;
 
@@ -13,18 +12,21 @@ use record::description::Change;
 use record::story::Life;
 use record::{FailureKind, Finding, WriteRole};
 
-use crate::causes::latest_fault;
-use crate::evidence::Evidence;
-use crate::heuristics::{self, CONFIG_NUM_FIELD};
-use crate::named::Named;
-use crate::payload;
-use crate::run_stats::Run;
+use crate::selection::causes::latest_fault;
+use crate::selection::evidence::Evidence;
+use crate::selection::named::Named;
 use crate::selection::{MAX_STEPS, distinct};
+use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Step};
+use crate::text::heuristics::{self, CONFIG_NUM_FIELD};
+use crate::text::payload;
 use groups::Groups;
 use operations::{Operation, Operations};
 use transfers::Transfers;
 pub(crate) use transfers::key_remark;
+
+/// The lines that a report has for a key's history.
+pub(crate) const KEY_HISTORY_LINES: usize = 16;
 
 /// The number of shard transfers that rank above faults and other writes.
 const PRIORITY_TRANSFERS: usize = 5;

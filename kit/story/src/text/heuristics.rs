@@ -104,6 +104,10 @@ pub(crate) fn is_in_item(path: &str, index: u64) -> bool {
     path.contains(&format!("[{index}]"))
 }
 
+pub(crate) fn is_term(name: &str) -> bool {
+    name.ends_with("term")
+}
+
 /// Returns whether the result of a call such as Raft's `start` has this term.
 pub(crate) fn has_term(result: &str, term: &str) -> bool {
     result.rsplit_once("term=").is_some_and(|(_, own)| own == term)

@@ -3,9 +3,9 @@
 use record::description::Change;
 
 use super::KeyHistory;
-use crate::heuristics;
-use crate::named::Named;
+use crate::selection::named::Named;
 use crate::steps::Kind;
+use crate::text::heuristics;
 
 /// How many of the last changes on the server that has answered count as recent.
 const RECENT_CHANGES: usize = 3;

@@ -3,13 +3,14 @@
 use record::description::Change;
 use record::{Breach, FailureKind, Finding, WriteRole};
 
-use crate::evidence;
-use crate::heuristics::{self, Counter};
-use crate::key_history::groups::Groups;
-use crate::run_stats::{LATE_NANOS, Run};
-use crate::selection::Candidate;
-use crate::steps::{Kind, MILLISECOND, Party};
-use crate::{key_history, payload};
+use crate::selection::key_history::groups::Groups;
+use crate::selection::scoring::Candidate;
+use crate::selection::{evidence, key_history};
+use crate::steps::run_stats::Run;
+use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party};
+use crate::text::heuristics::{self, Counter};
+use crate::text::payload;
+use crate::text::rejections::refusal;
 
 /// A command changes a few fields of a replica, but a snapshot may change all.
 const MAX_REPLICA_CHANGES: usize = 4;
@@ -87,7 +88,7 @@ impl Named {
         requests.retain(|&it| run[it].kind == Kind::Arrival && run[it].is_client_call());
         requests.retain(|&it| run.operation_of(it).is_some_and(|own| run[own].t == start));
         requests.retain(|&it| payload::mentions(&run[it].text, key));
-        requests.retain(|&it| run[it].reply.as_deref().and_then(crate::refusal).is_none());
+        requests.retain(|&it| run[it].reply.as_deref().and_then(refusal).is_none());
         self.steps.extend(requests.into_iter().take(MAX_WRITE_REQUESTS));
     }
 

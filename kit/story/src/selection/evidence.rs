@@ -7,13 +7,14 @@ use record::step::Site;
 use record::story::Life;
 use record::{FailureKind, Finding};
 
-use crate::causes::{MAX_LOOKBACK_STEPS, latest_fault};
 use crate::collections;
-use crate::named::Named;
-use crate::run_stats::{LATE_NANOS, Run, hash};
-use crate::selection::Candidate;
-use crate::steps::{Kind, MILLISECOND, Party};
-use crate::{heuristics, key_history, payload};
+use crate::selection::causes::{MAX_LOOKBACK_STEPS, latest_fault};
+use crate::selection::key_history;
+use crate::selection::named::Named;
+use crate::selection::scoring::Candidate;
+use crate::steps::run_stats::{Run, hash};
+use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party};
+use crate::text::{heuristics, payload};
 
 pub(crate) const MUST_SHOW: f64 = 2.0;
 
@@ -212,7 +213,7 @@ fn election_steps(run: &Run, server: u64, finding: &Finding) -> Option<Vec<Candi
     let wins = |it: &Change| {
         heuristics::mentions_leader(if it.new == "true" { &it.path } else { &it.new })
     };
-    let enters = |it: &Change| it.path.ends_with("term") && it.new == term;
+    let enters = |it: &Change| heuristics::is_term(&it.path) && it.new == term;
     let won = (0..run.stats.len()).rfind(|&at| changes(at).any(wins))?;
     let entered = (won..run.stats.len()).find(|&at| changes(at).any(enters));
     Some(entered.into_iter().chain([won]).map(|step| (step, MUST_SHOW - 0.5)).collect())

@@ -4,14 +4,11 @@ use printing::escaped;
 use record::progress::{Link, Messages, Stretch};
 use record::story::Story;
 
-use super::rpc_stats::MIN_LOOP_CALLS;
-use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::collections::set;
-use crate::layout::wrap_after;
-use crate::render::{Length, WIDTH};
-use crate::rows::Annotate;
-use crate::state_table;
-use crate::steps::group;
+use crate::no_progress::{LONG_WAIT_NANOS, MIN_LOOP_CALLS};
+use crate::text::servers::{describe_groups, server_list, servers_by_value};
+use crate::text::wrap::{bullets, paragraph, wrap_after};
+use crate::text::{Annotate, Length, WIDTH, fmt_secs, state_table};
 
 /// Approximate line budgets for the sections of a failure report.
 const CALL_LINES: usize = 7;
@@ -143,21 +140,6 @@ fn service_link_lines(link: &Link, annotate: Annotate) -> Vec<String> {
     lines
 }
 
-/// Formats a heading and the sentences that follow it.
-pub(crate) fn bullets(list: &[String]) -> Vec<String> {
-    let Some((first, rest)) = list.split_first() else { return Vec::new() };
-    let mut lines = paragraph("", first);
-    for sentence in rest {
-        lines.extend(paragraph("  - ", sentence));
-    }
-    lines
-}
-
-/// Wraps a text after an indent or a bullet. Its further lines hang by two columns.
-pub(crate) fn paragraph(head: &str, text: &str) -> Vec<String> {
-    wrap_after(head, &escaped(text), head.len() - head.trim_start().len() + 2, WIDTH)
-}
-
 /// Returns the first blocks until `max_lines` is reached, then the names of the others.
 fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     let mut lines = Vec::new();
@@ -173,27 +155,6 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
         lines.extend(paragraph("also: ", &rest.join("; ")));
     }
     lines
-}
-
-pub(crate) fn describe_groups(names: &[(u64, String)]) -> Option<String> {
-    let mut grouped = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
-    grouped.sort_unstable();
-    let groups =
-        Vec::from_iter(servers_by_value(grouped).iter().map(|(who, it)| format!("{who} {it}")));
-    (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
-}
-
-pub(crate) fn servers_by_value<'a>(
-    values: impl IntoIterator<Item = (u64, &'a str)>,
-) -> Vec<(String, &'a str)> {
-    let mut groups: Vec<(Vec<u64>, &str)> = Vec::new();
-    for (id, value) in values {
-        match groups.iter_mut().find(|(_, known)| *known == value) {
-            Some((ids, _)) => ids.push(id),
-            None => groups.push((vec![id], value)),
-        }
-    }
-    groups.into_iter().map(|(ids, value)| (server_list(ids), value)).collect()
 }
 
 fn heading(period: &Stretch, end: u64) -> String {

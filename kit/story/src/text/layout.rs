@@ -1,10 +1,13 @@
-//! Fits text into terminal lines by wrapping it and dropping its least important fields.
+//! Fits text into terminal lines by dropping its least important fields.
 
 use std::cmp::Reverse;
 
-use record::debug::{self, Part, Shape, string_at};
+use record::debug::{self, Part, Shape};
 
-use crate::payload::{SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart, wanted_entry};
+use crate::text::payload::{
+    SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart, wanted_entry,
+};
+use crate::text::wrap::wrap;
 
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
@@ -210,56 +213,6 @@ fn collapse_keeping(field: &str, wanted: &[String]) -> String {
     text
 }
 
-/// Splits off the first line of a text. It ends before a reply or a remark, or else after a field,
-/// unless that leaves half of it empty. A word or a source location may exceed the width.
-fn first_line(text: &str, width: usize) -> (&str, &str) {
-    let Some((limit, _)) = text.char_indices().nth(width) else { return (text, "") };
-    let (mut string_end, mut depth, mut best) = (0, 0, None);
-    for (at, character) in text.char_indices() {
-        if at > limit && best.is_some() {
-            break;
-        }
-        let (before, after) = text.split_at(at);
-        let is_outside = at >= string_end;
-        match character {
-            '"' if is_outside => string_end = at + string_at(after).map_or(1, str::len),
-            '[' | '{' | '(' if is_outside => depth += 1,
-            ']' | '}' | ')' if is_outside => depth -= 1,
-            ' ' if can_break(before, after) => {
-                let starts_clause = before.ends_with(';') || after[1..].starts_with(['⇒', '(']);
-                let ends_field = before.ends_with(',');
-                let rank = (is_outside, 2 * at > limit, Reverse(depth), starts_clause, ends_field);
-                best = best.max(Some((rank, at)));
-            }
-            _ => {}
-        }
-    }
-    best.map_or((text, ""), |(_, at)| (text[..at].trim_end(), text[at..].trim_start()))
-}
-
-/// A location stays with its function, as in "raft.rs:12 in `start`", and an arrow with its value.
-fn can_break(before: &str, after: &str) -> bool {
-    let is_in_location =
-        after.starts_with(" in `") || before.ends_with(" in") && after.starts_with(" `");
-    !is_in_location && !before.trim().is_empty() && !before.ends_with(['⇒', '→'])
-}
-
-fn wrap(text: &str, width: usize) -> Vec<String> {
-    wrap_after("", text, 0, width)
-}
-
-/// Wraps a text that follows `head`, and indents the later lines by `margin`.
-pub(crate) fn wrap_after(head: &str, mut text: &str, margin: usize, width: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    while lines.is_empty() || !text.is_empty() {
-        let indent = if lines.is_empty() { head.to_owned() } else { " ".repeat(margin) };
-        let (line, rest) = first_line(text, width.saturating_sub(indent.chars().count()));
-        lines.push(indent + line);
-        text = rest;
-    }
-    lines
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -294,13 +247,5 @@ mod tests {
         let text = layout.fit(1, 80, &[]);
         let (old, new) = text.split_once(" → ").unwrap();
         assert!(old.contains("x1x") && new.contains("x2x"), "{text}");
-    }
-
-    #[test]
-    fn a_line_breaks_outside_of_strings_if_it_can() {
-        assert_eq!(wrap(r#"é é "a b c" d"#, 9), ["é é", r#""a b c" d"#]);
-        assert_eq!(wrap("S0: abcd (x:1); S1: b (x:2)", 16), ["S0: abcd (x:1);", "S1: b (x:2)"]);
-        assert_eq!(wrap("ééééé é", 2), ["ééééé", "é"]);
-        assert_eq!(wrap("sent at a.rs:1 in `f`", 18), ["sent at", "a.rs:1 in `f`"]);
     }
 }

@@ -8,7 +8,7 @@ pub(crate) use record::payload_text::is_identifier_char;
 use record::payload_text::{self, SHOWN_DIGITS, is_id};
 
 pub(crate) use self::difference::shorten_apart;
-use crate::heuristics;
+use crate::text::heuristics;
 
 /// A list of up to this many bytes keeps its items: a change of it is shown whole.
 pub(crate) const SHORT_LIST_LEN: usize = 30;
@@ -69,6 +69,11 @@ pub(crate) fn normalize_string(string: &str) -> String {
     let begin = printing::prefix(string, 1000);
     let text = plain(&serde_json::Value::from(begin).to_string());
     strings(&text).next().unwrap_or(&text).to_owned()
+}
+
+/// Splits a formatted message into its fields.
+pub(crate) fn fields(message: &str) -> Vec<&str> {
+    debug::split(message).into_iter().map(str::trim).collect()
 }
 
 /// Returns the strings of a text, without their quotes.
@@ -187,6 +192,24 @@ pub fn shorten(text: &str, budget: usize, wanted: &[String]) -> String {
     let text = &hide_binary(text, wanted);
     let abbreviator = Abbreviator { budget, wanted };
     Vec::from_iter(debug::parse(text).iter().map(|item| abbreviator.shorten_item(item))).join(",")
+}
+
+/// Run-length encodes a long list of numbers, as in `[101 (9 times), 100]`.
+pub(crate) fn run_length_encode(value: &str) -> String {
+    let inner = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    let items = Vec::from_iter(inner.unwrap_or_default().split(", "));
+    if items.len() < 8 || items.iter().any(|item| item.parse::<i64>().is_err()) {
+        return value.to_owned();
+    }
+    let mut runs = Vec::new();
+    for run in items.chunk_by(|one, next| one == next) {
+        runs.push(if run.len() < 5 {
+            run.join(", ")
+        } else {
+            format!("{} ({} times)", run[0], run.len())
+        });
+    }
+    format!("[{}]", runs.join(", "))
 }
 
 struct Abbreviator<'a> {

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use printing::GAP;
 use record::payload_text::contains;
 
-use crate::payload;
+use crate::text::payload;
 
 /// A long line keeps this many bytes at each end, and this many on each side of a match.
 const HEAD_TAIL_BYTES: usize = 200;

@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use record::description;
 use record::story::Story;
 
-use crate::evidence::Evidence;
-use crate::no_progress::paragraph;
-use crate::render::{Length, fmt_secs};
-use crate::run_stats::{LATE_NANOS, Run};
-use crate::state_table::{self, Fields};
-use crate::steps::Party;
+use crate::selection::evidence::Evidence;
+use crate::steps::run_stats::Run;
+use crate::steps::{LATE_NANOS, Party};
+use crate::text::state_table::{self, Fields};
+use crate::text::wrap::paragraph;
+use crate::text::{Length, fmt_time};
 
 const MAX_STATES: usize = 3;
 
@@ -43,12 +43,12 @@ pub(crate) fn add(story: &mut Story, run: &Run, chosen: &[usize], evidence: &Evi
 }
 
 pub(crate) fn lines(story: &Story) -> Vec<String> {
-    let heading = format!("at {} s", fmt_secs(story.end));
+    let heading = format!("at {} s", fmt_time(story.end));
     let mut lines = state_table::lines(&heading, &story.fields, Length::Core);
     // The states in an older file were shortened one by one, so they cannot be compared.
     for (id, state) in story.states.iter().filter(|_| story.fields.is_empty()) {
         let seen = story.seen.iter().find(|(server, _)| server == id);
-        let time = fmt_secs(seen.map_or(story.end, |(_, t)| *t));
+        let time = fmt_time(seen.map_or(story.end, |(_, t)| *t));
         lines.extend(paragraph("", &format!("S{id} at {time}: {state}")));
     }
     lines

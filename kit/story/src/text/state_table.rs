@@ -6,9 +6,10 @@ use record::description;
 use record::progress::Field;
 
 pub(crate) use self::fields::{Fields, MAX_VALUE_LEN};
-use crate::no_progress::{paragraph, server_list, servers_by_value};
-use crate::render::{Length, WIDTH};
-use crate::{collections, heuristics, payload, table};
+use crate::collections;
+use crate::text::servers::{server_list, servers_by_value};
+use crate::text::wrap::paragraph;
+use crate::text::{Length, WIDTH, heuristics, payload, table};
 
 /// The rows that mark a state which is not current.
 const STATUS: &str = "(status)";
