@@ -17,11 +17,14 @@ pub(super) struct Faults {
     /// The description and expiry time of each other active fault.
     other_faults: Vec<(String, u64)>,
     last_change: Option<(u64, String)>,
+    /// The description of the other fault that has begun in the last change.
+    last_begun: Option<String>,
 }
 
 impl Faults {
     /// Returns whether this changes anything. A test also boots and connects its servers at first.
     pub(super) fn record(&mut self, now: u64, fault: Fault<'_>) -> bool {
+        let known = self.other_faults.len();
         let change = match fault {
             Fault::Crash { peer } if self.down.insert(peer) => format!("S{peer} crashes"),
             Fault::Kill { peer } if self.down.insert(peer) => format!("S{peer} is shut down"),
@@ -66,6 +69,7 @@ impl Faults {
             },
         };
         self.last_change = Some((now, change));
+        self.last_begun = self.other_faults.get(known).map(|(name, _)| name.clone());
         true
     }
 
@@ -150,9 +154,8 @@ impl Faults {
         active.extend(lasting.map(|(name, _)| name.clone()));
         let mut text = format!("at {}, {change}", fmt_secs(*at));
         // Do not repeat the only fault, as in "a fault begins: reordering; faults now: reordering".
-        let active = active.join(", ");
-        if !active.is_empty() && !change.ends_with(&active) {
-            text += &format!("; faults now: {active}");
+        if !active.is_empty() && active != self.last_begun.as_slice() {
+            text += &format!("; faults now: {}", active.join(", "));
         }
         Some(text)
     }

@@ -1,13 +1,13 @@
 //! Decides which steps a failure report has, and shortens each to its most informative fields.
 
-use printing::without_middle;
+use printing::{escaped, without_middle};
 
 use crate::render::key_table::{self, Table};
-use crate::render::step::{layout_saved, layout_step, ranked_change};
+use crate::render::step::{layout_saved, layout_step, only_remarked_key, ranked_change, remarks};
 use crate::selection::evidence::Evidence;
-use crate::selection::key_history::{KEY_HISTORY_LINES, key_remark};
+use crate::selection::key_history::KEY_HISTORY_LINES;
 use crate::steps::run_stats::Run;
-use crate::steps::{Kind, Step};
+use crate::steps::{Kind, ServerChange, Step};
 use crate::text::layout::{Layout, Priority};
 use crate::text::payload::{fields, has_key, shorten};
 use crate::text::{HEAD_TAIL_CHARS, WIDE_LIST_BYTES, WIDTH, heuristics};
@@ -84,7 +84,8 @@ impl<'a> Briefs<'a> {
     fn cost(&self, index: usize, rank: usize) -> usize {
         let [event, changes] = self.layouts(index);
         let lines = if rank < MAIN_STEPS { 2 } else { 1 };
-        let mut cost = self.fit_event(index, &event, lines).chars().count().div_ceil(BUDGET_WIDTH);
+        let text = self.fit_event(index, &event, lines) + &escaped(&event.remarks);
+        let mut cost = text.chars().count().div_ceil(BUDGET_WIDTH);
         if self.evidence.key_info.is_some() {
             cost += usize::from(layout_saved(&self.run[index], self.evidence).is_some());
         }
@@ -106,49 +107,56 @@ impl<'a> Briefs<'a> {
         event.render(&|it| without_middle(&shorten(it, WIDE_LIST_BYTES, wanted), HEAD_TAIL_CHARS))
     }
 
+    /// Says what happens in a step, unless its changes say it all.
+    fn event_line(&self, index: usize, rank: usize) -> Option<String> {
+        let Briefs { run, evidence, .. } = *self;
+        let (text, remarks) = if let Some(row) = self.table.rows.get(&index) {
+            (row.clone(), remarks(run, index, evidence))
+        } else if is_only_change(&run[index]) {
+            return None;
+        } else {
+            let [event, _] = self.layouts(index);
+            // A tuple is one field, which would shrink to its length.
+            let needs_room = rank < MAIN_STEPS
+                || evidence.named.steps.contains(&index)
+                || run[index].text.starts_with('[')
+                || evidence.shown_in_full.contains(&index);
+            let text = if needs_room {
+                self.fit_event(index, &event, 2)
+            } else {
+                let height = event.height(Priority::Normal, TEXT_WIDTH).min(3);
+                event.fit(height, TEXT_WIDTH, &evidence.values)
+            };
+            (text, event.remarks)
+        };
+        let shows_key =
+            only_remarked_key(run, index, evidence).is_some_and(|it| has_key(&text, it));
+        Some(if shows_key { text } else { text + &escaped(&remarks) })
+    }
+
     /// Returns a line for what happens, one for the changes of each server, and one for the source
     /// line of a violation.
     pub(crate) fn format(&self, index: usize, rank: usize) -> String {
         let step = &self.run[index];
         let Evidence { named, values, .. } = self.evidence;
-        let mut lines = Vec::from_iter(self.table.rows.get(&index).cloned());
-        if lines.is_empty() && !is_only_change(step) {
-            let [event, _] = self.layouts(index);
-            // A tuple is one field, which would shrink to its length.
-            let needs_room = rank < MAIN_STEPS
-                || named.steps.contains(&index)
-                || step.text.starts_with('[')
-                || self.evidence.shown_in_full.contains(&index);
-            lines.push(if needs_room {
-                self.fit_event(index, &event, 2)
-            } else {
-                event.fit(event.height(Priority::Normal, TEXT_WIDTH).min(3), TEXT_WIDTH, values)
-            });
-        }
-        if let (Some(line), Some(info)) = (lines.first_mut(), &self.evidence.key_info)
-            && let Some(call) = line.strip_suffix(&format!(" ({})", key_remark(&info.key)))
-            && has_key(call, &info.key)
-        {
-            // The call shows the key itself.
-            line.truncate(call.len());
-        }
+        let mut lines = Vec::from_iter(self.event_line(index, rank));
         if (rank < MAIN_STEPS || named.steps.contains(&index) || self.evidence.key_info.is_some())
             && let Some(saved) = layout_saved(step, self.evidence)
         {
             let height = saved.height(Priority::Normal, TEXT_WIDTH).min(2);
             lines.push(saved.fit(height, TEXT_WIDTH, values));
         }
-        let place = named.breach.as_ref().filter(|it| it.0 == index).map(|it| &it.1);
+        let breach = named.breach.as_ref().filter(|it| it.index == index);
         let mut place_at = 1;
         // If the final states add nothing, the fields that matter are known.
         let is_main = !named.hides_states && (rank < MAIN_STEPS || step.kind == Kind::Restart);
-        let mut height = if place.is_some() { 3 } else { 1 + usize::from(is_main) };
+        let mut height = if breach.is_some() { 3 } else { 1 + usize::from(is_main) };
         for (site, changes) in self.changes(step) {
             if self.evidence.key_info.is_some() {
                 height = height.max(changes.height(Priority::High, TEXT_WIDTH).min(2));
             }
             let mut line = changes.fit(height, TEXT_WIDTH, values);
-            if place.is_some_and(|it| it.ends_with(site)) {
+            if breach.is_some_and(|it| it.site.as_deref().unwrap_or_default().ends_with(site)) {
                 place_at = lines.len() + 1;
             } else if self.needs_site(index, rank, site) {
                 let short = |site: String, (path, name): &(&str, &str)| site.replace(path, name);
@@ -158,14 +166,19 @@ impl<'a> Briefs<'a> {
             // A further line, such as that of the caller, gets less room.
             height = (height - 1).max(1);
         }
-        lines.splice(place_at..place_at, place.filter(|it| !it.is_empty()).cloned());
+        if let Some(breach) = breach
+            && let Some(site) = &breach.site
+        {
+            let how = if breach.is_request { "sent" } else { "under the lock" };
+            lines.insert(place_at, format!("{how} at {site}"));
+        }
         lines.join("\n")
     }
 
     fn needs_site(&self, index: usize, rank: usize, site: &str) -> bool {
         let step = &self.run[index];
         let has_site =
-            |&it: &usize| it < index && self.run[it].sites.iter().any(|it| **it == *site);
+            |&it: &usize| it < index && self.run[it].changes.iter().any(|it| *it.site == *site);
         match step.kind {
             _ if site.is_empty() => false,
             // Its text has the site.
@@ -174,7 +187,7 @@ impl<'a> Briefs<'a> {
             _ if self.evidence.key_info.is_some() => !self.shown.iter().any(has_site),
             // The name of a method says where its handler is.
             Kind::Arrival => {
-                rank == 0 && *step.sites[0] == *site && self.evidence.named.breach.is_none()
+                rank == 0 && *step.changes[0].site == *site && self.evidence.named.breach.is_none()
             }
             _ => true,
         }
@@ -187,13 +200,12 @@ impl<'a> Briefs<'a> {
         if !has_visible_changes(step) {
             return groups;
         }
-        let changes = Vec::from_iter(step.changes.iter().zip(&step.sites));
-        for chunk in changes.chunk_by(|(a, here), (b, there)| a.0 == b.0 && here == there) {
-            let ((server, ..), site) = chunk[0];
+        for group in step.change_groups() {
+            let ServerChange { server, site, .. } = &group[0];
             let mut layout = Layout::default();
             layout.push_text(format!("S{server}: "));
-            for ((_, change, _), _) in chunk {
-                let (text, mut priority) = ranked_change(change, values);
+            for ServerChange { change, .. } in group {
+                let (field, mut priority) = ranked_change(change, values);
                 if named.paths.contains(&change.path)
                     || index.is_some_and(|it| heuristics::is_in_item(&change.path, it))
                 {
@@ -202,7 +214,7 @@ impl<'a> Briefs<'a> {
                     // A restart should lose things, so a gain such as `applied 3 → 4` stands out.
                     priority = Priority::Status;
                 }
-                layout.push_field(text, priority);
+                layout.push_field(field, priority);
             }
             groups.push((&**site, layout));
         }
@@ -217,12 +229,13 @@ fn is_only_change(step: &Step) -> bool {
 
 /// A new channel, such as that of a waiting handler, shows nothing but `Sender { .. }`.
 fn has_visible_changes(step: &Step) -> bool {
-    !step.changes.iter().all(|(_, it, _)| it.old.is_empty() && it.new.contains("Sender { .. }"))
+    let mut changes = step.changes.iter().map(|it| &it.change);
+    !changes.all(|it| it.old.is_empty() && it.new.contains("Sender { .. }"))
 }
 
 /// Returns the path and the name of each file that changes states, unless two have this name.
 fn unambiguous_file_names(run: &Run) -> Vec<(&str, &str)> {
-    let sites = run.steps.all.iter().flat_map(|step| &step.sites);
+    let sites = run.steps.all.iter().flat_map(|step| &step.changes).map(|it| &it.site);
     let paths = collections::set(sites.filter_map(|site| Some(site.rsplit_once(':')?.0)));
     let mut files = Vec::new();
     for &path in &paths {
@@ -237,7 +250,7 @@ fn unambiguous_file_names(run: &Run) -> Vec<(&str, &str)> {
 
 /// Returns the arguments that a caller never varies, such as its own number.
 fn constant_fields<'a>(run: &'a Run, step: &'a Step) -> Vec<&'a str> {
-    let step = step.continuation.as_ref().map_or(step, |(_, arrival, _)| &run[*arrival]);
+    let step = step.continuation.as_ref().map_or(step, |it| &run[it.arrival]);
     let Some(call) = &step.call else { return Vec::new() };
     let mut constant = fields(&step.text);
     for &index in run.by_party.get(&call.caller).into_iter().flatten() {

@@ -6,7 +6,6 @@ use record::payload_text::is_id;
 
 use crate::collections;
 use crate::render::brief::TEXT_WIDTH;
-use crate::render::step::remarks;
 use crate::selection::evidence::Evidence;
 use crate::steps::run_stats::Run;
 use crate::text::payload::{self, fields, shorten, shorten_apart};
@@ -15,7 +14,7 @@ use crate::text::{WIDE_LIST_BYTES, heuristics, table};
 #[derive(Default)]
 pub(crate) struct Table {
     pub(crate) heading: String,
-    /// The rows, by the index of their step.
+    /// The rows, without their remarks, by the index of their step.
     pub(crate) rows: BTreeMap<usize, String>,
 }
 
@@ -36,7 +35,7 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
     let short = |text: &str| shorten(text, WIDE_LIST_BYTES, &evidence.values);
     let mut cells = vec![vec!["call".to_owned()]];
     for (index, caller, _) in &calls {
-        cells.push(vec![format!("{caller} → {} {}", run[*index].party, run[*index].label)]);
+        cells.push(vec![format!("{caller} → {} {}", run[*index].party, run[*index].name())]);
     }
     let callers = Vec::from_iter(calls.iter().map(|(_, caller, _)| caller.to_string()));
     for name in names {
@@ -61,11 +60,10 @@ pub(crate) fn format(run: &Run, shown: &[usize], evidence: &Evidence) -> Option<
     for ((call, row), reply) in calls.iter().zip(&aligned[1..]).zip(shorten_apart(&replies, &short))
     {
         let arrow = if reply.is_empty() { "" } else { " ⇒ " };
-        let end = format!("{arrow}{reply}{}", remarks(run, call.0, evidence));
         // A long reply may use the empty cells at the end of its row.
         let width = width
             .min((TEXT_WIDTH + 1).saturating_sub(arrow.chars().count() + reply.chars().count()));
-        table.rows.insert(call.0, format!("{row:width$}{}", printing::escaped(&end)));
+        table.rows.insert(call.0, format!("{row:width$}{arrow}{}", printing::escaped(&reply)));
     }
     (calls.len() > 1 && width <= TEXT_WIDTH).then_some(table)
 }
@@ -78,7 +76,7 @@ fn other_arguments<'a>(run: &'a Run, call: usize, key: &str) -> Option<Vec<(&'a 
         arguments.push(field.split_once('=').filter(is_named)?);
     }
     // A call about a different key may have this one as its value.
-    let own = run.operation_of(call).and_then(|it| run[it].key.as_deref());
+    let own = run.operation_of(call).and_then(|it| run[it].key());
     let is_own = own.is_none_or(|own| format!("\"{own}\"") == key);
     arguments.remove(arguments.iter().position(|(_, value)| is_own && *value == key)?);
     Some(arguments)

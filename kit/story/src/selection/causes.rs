@@ -15,8 +15,8 @@ pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<Candidate> {
     let step = &run[index];
     let mut scores =
         Vec::from_iter(step.causes.iter().map(|&cause| (run.representative(cause), DIRECT_SCORE)));
-    for (_, _, writer) in &step.changes {
-        scores.extend(writer.map(|writer| (writer, DIRECT_SCORE)));
+    for change in &step.changes {
+        scores.extend(change.previous_writer.map(|writer| (writer, DIRECT_SCORE)));
     }
     if step.kind != Kind::Loss {
         scores.extend(score_history(run, index, &step.party, step.t));
@@ -53,5 +53,8 @@ pub(crate) fn latest_fault(run: &Run, party: &Party, time: u64) -> Option<usize>
     let bit = 1_u64.checked_shl(party.server()? as u32)?;
     let earlier =
         &run.distinct_steps[..run.distinct_steps.partition_point(|&index| run[index].t <= time)];
-    earlier.iter().copied().rfind(|&index| run[index].victims & bit != 0)
+    earlier
+        .iter()
+        .copied()
+        .rfind(|&index| run[index].fault.as_ref().is_some_and(|it| it.victims & bit != 0))
 }

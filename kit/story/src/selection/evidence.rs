@@ -13,7 +13,7 @@ use crate::selection::key_history;
 use crate::selection::named::Named;
 use crate::selection::scoring::Candidate;
 use crate::steps::run_stats::{Run, hash};
-use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party};
+use crate::steps::{Kind, LATE_NANOS, Label, MILLISECOND, Party};
 use crate::text::{heuristics, payload};
 
 pub(crate) const MUST_SHOW: f64 = 2.0;
@@ -42,13 +42,22 @@ pub(crate) struct Evidence {
     pub(crate) index: Option<u64>,
     /// For a key history: the key, and remarks on how each step relates to it.
     pub(crate) key_info: Option<Life>,
-    pub(crate) remarks: BTreeMap<usize, String>,
+    pub(crate) remarks: BTreeMap<usize, Vec<Remark>>,
+}
+
+/// What a report says about a step, in parentheses.
+pub(crate) enum Remark {
+    /// The data of the call has this key. A report omits that if the step shows the key itself.
+    HasKey(String),
+    Other(String),
 }
 
 pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
     let mut found = Evidence { index: finding.index, ..Evidence::default() };
     let mut finding = finding.clone();
-    if let Some(server) = oldest_pending_op(run).and_then(|wait| run[wait].awaited_server) {
+    if let Some(server) =
+        oldest_pending_op(run).and_then(|it| run[it].operation.as_ref()?.awaited_server)
+    {
         // The other servers have nothing to do with this one.
         if finding.servers.is_empty() && !finding.kind.is_about_result() {
             finding.servers.push(server);
@@ -119,8 +128,9 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Evidence {
 
 /// Returns the step that last changed a server's state, up to a time.
 fn last_change(run: &Run, server: u64, time: u64) -> Option<usize> {
-    last_steps(run, &Party::Server(server))
-        .find(|&index| run[index].t <= time && run[index].changes.iter().any(|it| it.0 == server))
+    last_steps(run, &Party::Server(server)).find(|&index| {
+        run[index].t <= time && run[index].changes.iter().any(|it| it.server == server)
+    })
 }
 
 /// Like [`last_change`], but any step will do if the server shows no state.
@@ -135,12 +145,12 @@ pub(crate) fn step_at(run: &Run, server: u64, time: u64) -> Option<usize> {
 pub(crate) fn prior_writes(run: &Run, wrong: usize, server: u64, time: u64) -> Vec<Candidate> {
     let party = Party::Server(server);
     let earlier = || last_steps(run, &party).filter(|&index| index < wrong);
-    let changes = |index: &usize| run[*index].changes.iter().any(|it| it.0 == server);
+    let changes = |index: &usize| run[*index].changes.iter().any(|it| it.server == server);
     let changing = Vec::from_iter(earlier().filter(changes));
     // An older change counts if the latest one modified the same field.
     let has_field = |index: usize| {
         let mut latest = run[changing[0]].changes_of(server);
-        latest.any(|one| run[index].changes.iter().any(|it| it.1.path == one.path))
+        latest.any(|one| run[index].changes.iter().any(|it| it.change.path == one.path))
     };
     let is_late = |&(age, &index): &(usize, &usize)| {
         run.steps.late_send_time(index).is_some() && (age < MAX_PRIOR_WRITES || has_field(index))
@@ -195,7 +205,7 @@ pub(crate) fn last_stall(run: &Run) -> Option<usize> {
         let has_failed = run.steps.failed_thread() == Some(step.thread);
         let is_last =
             step.answered_at.abs_diff(end) < MILLISECOND || has_failed && step.answered_at >= end;
-        step.label == "stall" && is_last
+        step.label == Label::Stall && is_last
     })
 }
 
@@ -243,8 +253,8 @@ pub(crate) fn conflicting_calls(run: &Run, finding: &Finding) -> Option<Vec<Cand
     for (at, &(second, side)) in calls.iter().enumerate() {
         let step = &run[second];
         // A rejected second call would change nothing.
-        let change = step.changes.iter().find(|it| Some(it.0) == step.party.server());
-        let Some(&(_, _, writer)) = change else { continue };
+        let change = step.changes.iter().find(|it| Some(it.server) == step.party.server());
+        let Some(writer) = change.map(|it| it.previous_writer) else { continue };
         for &(first, other) in &calls[..at] {
             let is_alike = run[first].label == step.label && run[first].reply == step.reply;
             if other != side && is_alike && are_related(first, second) {
@@ -289,7 +299,7 @@ impl Evidence {
                 remark += &format!(" at {}", Site { file, line: *line });
             }
             self.scores.push((index, MUST_SHOW));
-            self.remarks.insert(index, remark);
+            self.remarks.insert(index, vec![Remark::Other(remark)]);
         }
     }
 
@@ -323,7 +333,7 @@ impl Evidence {
             let is_cause = finding.kind == FailureKind::Panic || finding.client.is_some();
             self.scores.push((index, if is_cause { MUST_SHOW } else { 0.9 }));
         }
-        let panicked = run.distinct_steps.iter().filter(|&&index| run[index].has_panicked);
+        let panicked = run.distinct_steps.iter().filter(|&&index| run[index].handler.has_panicked);
         self.scores.extend(panicked.map(|&index| (index, MUST_SHOW)));
         self.servers.clone_from(&finding.servers);
         if finding.kind == FailureKind::Panic {

@@ -13,17 +13,16 @@ use record::story::Life;
 use record::{FailureKind, Finding, WriteRole};
 
 use crate::selection::causes::latest_fault;
-use crate::selection::evidence::Evidence;
+use crate::selection::evidence::{Evidence, Remark};
 use crate::selection::named::Named;
 use crate::selection::{MAX_STEPS, distinct};
 use crate::steps::run_stats::Run;
-use crate::steps::{Kind, Step};
+use crate::steps::{Kind, Label, Step};
 use crate::text::heuristics::{self, CONFIG_NUM_FIELD};
 use crate::text::payload;
 use groups::Groups;
 use operations::{Operation, Operations};
 use transfers::Transfers;
-pub(crate) use transfers::key_remark;
 
 /// The lines that a report has for a key's history.
 pub(crate) const KEY_HISTORY_LINES: usize = 16;
@@ -241,7 +240,8 @@ impl KeyHistory<'_> {
     fn missed_request(&mut self) -> Option<usize> {
         let mut earlier = self.ops.earlier_calls(self.suspect_writes.first()?).take(MAX_CLIENT_OPS);
         let call = earlier.find(|&it| self.groups.is_answered_by_deposed(it))?;
-        self.transfers.remarks.insert(call, "an earlier request of the writer".to_owned());
+        let remark = Remark::Other("an earlier request of the writer".to_owned());
+        self.transfers.remarks.insert(call, vec![remark]);
         Some(call)
     }
 
@@ -251,7 +251,7 @@ impl KeyHistory<'_> {
         let KeyHistory { run, target, .. } = *self;
         let answered_at = run[target.read].answered_at;
         let last = target.changes(run, target.read).rfind(|&it| run[it].t <= answered_at)?;
-        let changes_key = run[last].changes.iter().any(|it| target.is_changed_by(&it.1));
+        let changes_key = run[last].changes.iter().any(|it| target.is_changed_by(&it.change));
         (!changes_key).then_some(last)
     }
 
@@ -293,10 +293,9 @@ impl KeyHistory<'_> {
             run, target, transfers: Transfers { mut remarks, mut rejected, .. }, ..
         } = self;
         for &step in steps.iter().filter(|&&it| run[it].is_client_call()) {
-            let key = run.operation_of(step).and_then(|it| run[it].key.as_deref());
+            let key = run.operation_of(step).and_then(|it| run[it].key());
             if key.is_some_and(|key| key != target.key) {
-                let remark = remarks.entry(step).or_default();
-                *remark = format!("another key; {remark}").trim_end_matches("; ").to_owned();
+                remarks.entry(step).or_default().insert(0, Remark::Other("another key".to_owned()));
             }
         }
         let calls = self.ops.for_key(target.key).flat_map(|operation| &operation.calls);
@@ -315,10 +314,10 @@ impl KeyHistory<'_> {
 /// If a client panics in or after an operation, as a lock client may, returns its recent operations
 /// on that key, and the interleaved writes of other clients.
 fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
-    let panic = run.steps.all.iter().position(|step| step.label == "panic")?;
+    let panic = run.steps.all.iter().position(|step| step.label == Label::Panic)?;
     let latest = (0..panic).rfind(|&it| run[it].thread == run[panic].thread)?;
     let latest = run.operation_of(run.representative(latest)).unwrap_or(latest);
-    let key = run[latest].key.as_deref().filter(|key| !key.is_empty())?;
+    let key = run[latest].key().filter(|key| !key.is_empty())?;
     let ops = Operations::new(run, &Groups::new(run));
     let (own, other_ops): (Vec<_>, Vec<_>) =
         ops.for_key(key).partition(|it| run[it.start].party == run[panic].party);
@@ -333,7 +332,8 @@ fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
         other_ops.iter().filter(|it| ops.has_effect(it)).flat_map(|it| ops.accepted_calls(it));
     steps.extend(writes.filter(|&call| run[call].t >= since));
     steps.extend(ops.history(key));
-    let info = TargetKey { key, has_keys: true, shard: run[latest].shard, read: latest }.metadata();
+    let shard = run[latest].operation.as_ref()?.shard;
+    let info = TargetKey { key, has_keys: true, shard, read: latest }.metadata();
     let named = Named { marked: Some(panic), ..Named::default() };
     Some((
         distinct(steps, MAX_STEPS),
@@ -345,7 +345,8 @@ fn history_before_panic(run: &Run) -> Option<(Vec<usize>, Evidence)> {
 /// waiting then. Without a description, there is only the reply that has the configuration.
 fn config_origin(run: &Run, ops: &Operations, num: u64) -> Vec<usize> {
     let is_new = |it: &Change| it.new.parse() == Ok(num) && heuristics::is_config_number(&it.path);
-    let made = run.steps.all.iter().position(|step| step.changes.iter().any(|it| is_new(&it.1)));
+    let made =
+        run.steps.all.iter().position(|step| step.changes.iter().any(|it| is_new(&it.change)));
     let Some(made) = made else {
         return Vec::from_iter((0..run.stats.len()).find(|&it| has_configuration(&run[it], num)));
     };
@@ -366,11 +367,11 @@ fn has_configuration(step: &Step, num: u64) -> bool {
 pub(crate) fn recovery_steps(run: &Run, call: usize, since: usize) -> Vec<usize> {
     let earlier = || (since..call).rev().filter(|&index| run[index].party == run[call].party);
     let restart = earlier().find(|&index| run[index].kind == Kind::Restart);
-    let snapshot = earlier().find(|&index| run[index].snapshot.is_some());
+    let snapshot = earlier().find(|&index| run[index].snapshot().is_some());
     // A step shows an installed snapshot only if the saved size changes. So also look for a call
     // such as InstallSnapshot whose handler has saved: its snapshot may have the old one's size.
-    let offer =
-        earlier().find(|&it| run[it].has_saved && heuristics::offers_snapshot(&run[it].label));
+    let offer = earlier()
+        .find(|&it| run[it].handler.has_saved && heuristics::offers_snapshot(run[it].name()));
     let offer = offer.filter(|&index| Some(index) > snapshot);
     offer.into_iter().chain(snapshot).filter(|&it| Some(it) > restart).chain(restart).collect()
 }
@@ -378,8 +379,8 @@ pub(crate) fn recovery_steps(run: &Run, call: usize, since: usize) -> Vec<usize>
 impl<'a> TargetKey<'a> {
     fn find(run: &'a Run, finding: &'a Finding) -> Option<Self> {
         if finding.kind == FailureKind::Panic {
-            let read = run.steps.all.iter().position(|step| step.has_panicked)?;
-            let key = run[run.operation_of(read)?].key.as_deref()?;
+            let read = run.steps.all.iter().position(|step| step.handler.has_panicked)?;
+            let key = run[run.operation_of(read)?].key()?;
             return key.is_empty().then_some(TargetKey { key, has_keys: false, shard: None, read });
         }
         let concerns_key = finding.kind.is_about_result()
@@ -390,7 +391,7 @@ impl<'a> TargetKey<'a> {
         }
         let read = wrong_read(run, finding)?;
         if let Some(operation) = run.operation_of(read) {
-            let operation = &run[operation];
+            let operation = run[operation].operation.as_ref()?;
             let key = operation.key.as_deref()?;
             let has_keys = !key.is_empty() || finding.key.as_deref() == Some("");
             // The latest operations say nothing about an old configuration.
@@ -423,7 +424,7 @@ impl<'a> TargetKey<'a> {
         let server = run[call].party.server();
         run.distinct_steps.iter().copied().filter(move |&index| {
             let (mut is_in_shard, mut is_of_other_key) = (false, false);
-            for (_, change, _) in run[index].changes.iter().filter(|it| Some(it.0) == server) {
+            for change in server.into_iter().flat_map(|id| run[index].changes_of(id)) {
                 if self.is_changed_by(change) {
                     return true;
                 }
@@ -461,7 +462,7 @@ pub(crate) fn wrong_read(run: &Run, finding: &Finding) -> Option<usize> {
             call.returned.filter(|&(t, has_reply)| has_reply && t <= run.steps.end + 1000)?;
         let operation = run.operation_of(index).map(|it| &run[it]);
         let has_key = key.as_deref().is_some_and(|key| match key {
-            "" => operation.is_some_and(|it| it.key.as_deref() == Some("")),
+            "" => operation.is_some_and(|it| it.key() == Some("")),
             _ => payload::mentions(&step.text, key),
         });
         let thread = operation.map_or(call.thread, |it| it.thread);

@@ -7,7 +7,7 @@ use crate::selection::key_history::groups::Groups;
 use crate::selection::scoring::Candidate;
 use crate::selection::{evidence, key_history};
 use crate::steps::run_stats::Run;
-use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party};
+use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party, ServerChange};
 use crate::text::heuristics::{self, Counter};
 use crate::text::payload;
 use crate::text::rejections::refusal;
@@ -27,12 +27,19 @@ pub(crate) struct Named {
     pub(crate) hides_states: bool,
     /// The fields for whose changes the steps were chosen. `..` never hides such a change.
     pub(crate) paths: Vec<String>,
-    /// The step in which a rule's check has failed, and a line with its source location.
-    pub(crate) breach: Option<(usize, String)>,
+    pub(crate) breach: Option<BreachStep>,
     /// Whether the rule is that replicas agree.
     pub(crate) is_divergence: bool,
     /// The step that breaks a rule or panics.
     pub(crate) marked: Option<usize>,
+}
+
+/// The step in which a rule's check has failed.
+pub(crate) struct BreachStep {
+    pub(crate) index: usize,
+    /// Where it takes its lock or sends its request. A restart has no such line.
+    pub(crate) site: Option<String>,
+    pub(crate) is_request: bool,
 }
 
 pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
@@ -107,7 +114,7 @@ impl Named {
         let id = breach.server;
         self.breach = breach_step(run, breach);
         self.is_divergence = breach.diverged;
-        let exact = self.breach.as_ref().map(|(step, _)| *step);
+        let exact = self.breach.as_ref().map(|step| step.index);
         // The server may be correct if the check cites another step, or a rule without a culprit.
         let is_doubtful =
             breach.is_symptom && !(breach.related.is_empty() && breach.rule.is_empty());
@@ -118,7 +125,7 @@ impl Named {
             if breach.diverged {
                 self.steps.extend(key_history::recovery_steps(run, cited, 0));
                 let changes = run[cited].changes.iter().take(MAX_REPLICA_CHANGES);
-                self.paths.extend(changes.map(|it| it.1.path.clone()));
+                self.paths.extend(changes.map(|it| it.change.path.clone()));
             } else {
                 self.steps.push(cited);
             }
@@ -135,9 +142,9 @@ impl Named {
 
     fn add_writers(&mut self, run: &Run, breach: &Breach, wrong: usize) {
         let id = breach.server;
-        for (server, change, writer) in &run[wrong].changes {
+        for ServerChange { server, change, previous_writer, .. } in &run[wrong].changes {
             if *server == id && change.is_loss() {
-                self.steps.extend(writer);
+                self.steps.extend(previous_writer);
                 self.paths.extend((!change.is_of_items).then(|| change.path.clone()));
             }
         }
@@ -169,7 +176,8 @@ impl Named {
     /// Adds a client's latest operation, its last call with a reply, and what the server did while
     /// it answered. That may be the command of a different client.
     fn add_operation(&mut self, run: &Run, client: u64) {
-        let Some(operation) = (0..run.stats.len()).rfind(|&it| run[it].client == Some(client))
+        let client_of = |it: usize| run[it].operation.as_ref()?.client;
+        let Some(operation) = (0..run.stats.len()).rfind(|&it| client_of(it) == Some(client))
         else {
             return;
         };
@@ -199,7 +207,8 @@ impl Named {
         let is_request =
             |it: usize| run[it].kind == Kind::Arrival && run[it].party == Party::Server(id);
         if let Some(restart) = last_restart(run, id) {
-            self.steps.extend((0..restart).rfind(|&it| is_request(it) && run[it].has_saved));
+            self.steps
+                .extend((0..restart).rfind(|&it| is_request(it) && run[it].handler.has_saved));
             self.steps.push(restart);
         }
         self.add_last_change(run, id, usize::MAX, &|_| true);
@@ -262,11 +271,12 @@ impl Named {
     }
 }
 
-/// Returns the step of a violation and a line about its location, unless the trace lacks the step.
-fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
-    let Some(place) = &breach.place else {
-        return Some((last_restart(run, breach.server)?, String::new()));
-    };
+/// Returns the step of a violation, unless the trace lacks the step.
+fn breach_step(run: &Run, breach: &Breach) -> Option<BreachStep> {
+    let step_at = |index, is_request| BreachStep { index, site: breach.place.clone(), is_request };
+    if breach.place.is_none() {
+        return Some(step_at(last_restart(run, breach.server)?, false));
+    }
     let mut steps = run.steps.all.iter();
     let (server, time) = (Party::Server(breach.server), breach.nanos);
     let Some(thread) = breach.thread else {
@@ -276,7 +286,7 @@ fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
         });
         let (request, first) = requests.next()?;
         let is_certain = requests.all(|(_, other)| other.label == first.label);
-        return is_certain.then(|| (request, format!("sent at {place}")));
+        return is_certain.then(|| step_at(request, true));
     };
     let step = steps.rposition(|step| match (step.kind, &step.call) {
         _ if step.t > time => false,
@@ -292,7 +302,7 @@ fn breach_step(run: &Run, breach: &Breach) -> Option<(usize, String)> {
         }
         _ => false,
     });
-    Some((step?, format!("under the lock at {place}")))
+    Some(step_at(step?, false))
 }
 
 /// Returns the last step in which a different thread has written what a call names, such as a key.

@@ -65,7 +65,7 @@ fn score(run: &Run, index: usize, likelihood: f64, chosen: &[usize]) -> f64 {
         Kind::Restart => 1.0,
         _ if has_effect && step.is_stale() => 1.0,
         Kind::Arrival if has_effect => 0.95,
-        _ if step.changes.iter().any(|(_, change, _)| change.is_loss()) => 0.9,
+        _ if step.changes.iter().any(|it| it.change.is_loss()) => 0.9,
         Kind::Operation => 0.1,
         _ => 0.85,
     };

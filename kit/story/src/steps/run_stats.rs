@@ -4,10 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::ops::Index;
 
-use record::description::Change;
-
 use crate::collections;
-use crate::steps::{Kind, LATE_NANOS, NEW_SERVICE, Party, Step, Steps};
+use crate::steps::{Kind, LATE_NANOS, Label, Party, Step, Steps};
 use crate::text::payload;
 
 /// Only this many tokens of a step count, since a snapshot has something in common with all steps.
@@ -52,47 +50,13 @@ pub(crate) fn hash(value: impl Hash) -> u64 {
 }
 
 impl Step {
-    pub(crate) fn parties(&self) -> impl Iterator<Item = &Party> {
-        let caller = self.call.as_ref().map(|call| &call.caller);
-        let all = [Some(&self.party), caller.filter(|caller| **caller != self.party)];
-        all.into_iter().flatten().filter(|party| **party != Party::Network)
-    }
-
-    /// Returns all texts that have values.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
-        let changes = self.changes.iter().flat_map(|(_, it, _)| [&it.path, &it.new, &it.old]);
-        [&self.text].into_iter().chain(&self.reply).chain(changes).map(String::as_str)
-    }
-
-    pub(crate) fn changes_of(&self, server: u64) -> impl Iterator<Item = &Change> {
-        self.changes.iter().filter(move |it| it.0 == server).map(|it| &it.1)
-    }
-
-    pub(crate) fn is_panic(&self) -> bool {
-        self.has_panicked || self.kind == Kind::Local && self.label == "panic"
-    }
-
-    pub(crate) fn is_client_call(&self) -> bool {
-        self.call.as_ref().is_some_and(|call| call.caller.server().is_none())
-    }
-
-    /// Returns whether the request is a duplicate or arrived late.
-    pub(crate) fn is_stale(&self) -> bool {
-        self.call.as_ref().is_some_and(|call| call.is_copy || self.t > call.since + LATE_NANOS)
-    }
-
-    /// Returns whether the request or the reply does not arrive.
-    pub(crate) fn is_lost(&self) -> bool {
-        let call = self.call.as_ref().filter(|call| !call.is_copy);
-        call.is_some_and(|call| matches!(call.returned, Some((_, false))))
-    }
-
     fn pattern(&self) -> u64 {
         let without_values = |text: &str| {
             let outside_of_strings = text.split('"').step_by(2).flat_map(str::chars);
             String::from_iter(outside_of_strings.filter(|c| c.is_alphabetic()).take(40))
         };
-        let fields = self.changes.iter().map(|(_, it, _)| (without_values(&it.path), it.is_loss()));
+        let fields =
+            self.changes.iter().map(|it| (without_values(&it.change.path), it.change.is_loss()));
         let reply = self.reply.as_deref().map(without_values);
         hash((self.kind, &self.label, reply, collections::set(fields), self.is_stale()))
     }
@@ -101,8 +65,8 @@ impl Step {
 impl Steps {
     /// Returns when a late message was sent. For a reply, this is the time of its request.
     pub(crate) fn late_send_time(&self, index: usize) -> Option<u64> {
-        let arrival = match self.all[index].continuation {
-            Some((_, arrival, true)) => arrival,
+        let arrival = match &self.all[index].continuation {
+            Some(continuation) if continuation.has_reply => continuation.arrival,
             _ => index,
         };
         let since = self.all[arrival].call.as_ref()?.since;
@@ -114,7 +78,11 @@ impl Run {
     pub(crate) fn new(steps: Steps) -> Self {
         let mut run = Run {
             stats: Vec::from_iter(steps.all.iter().map(|_| StepStats::default())),
-            service_start: steps.all.iter().rposition(|it| it.label == NEW_SERVICE).unwrap_or(0),
+            service_start: steps
+                .all
+                .iter()
+                .rposition(|it| it.label == Label::NewService)
+                .unwrap_or(0),
             steps,
             by_party: BTreeMap::new(),
             distinct_steps: Vec::new(),
@@ -159,7 +127,7 @@ impl Run {
                 &step.text,
                 &step.reply,
                 step.is_stale(),
-                step.has_panicked,
+                step.handler.has_panicked,
                 step.is_after_kill,
                 operation,
             ));

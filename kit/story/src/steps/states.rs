@@ -5,7 +5,8 @@ use std::sync::Arc;
 use record::description::{self, Change};
 use record::payload_text::plain_among;
 
-use super::{Event, Kind, LATE_NANOS, Party, Steps, site_of};
+use super::step::Continuation;
+use super::{Event, Kind, LATE_NANOS, Label, Party, ServerChange, Steps, site_of};
 
 /// A thread's changes belong to one step only within this time.
 const MILLISECOND: u64 = 1_000_000;
@@ -49,16 +50,21 @@ impl Steps {
             let outer = field.rmatch_indices(['.', '[']).map(|(at, _)| &field[..at]);
             let writer =
                 [field].into_iter().chain(outer).find_map(|it| server.last_writer_by_field.get(it));
-            let writer = writer.copied();
+            let previous_writer = writer.copied();
             server.last_writer_by_field.insert(field.to_owned(), step);
             // Structs mostly begin with their persistent fields, so the first loss says most.
             if restart.is_some() && self.all[step].changes.is_empty() {
                 self.all[step]
                     .context_steps
-                    .extend(writer.filter(|it| server.unsaved_steps.contains(it)));
+                    .extend(previous_writer.filter(|it| server.unsaved_steps.contains(it)));
             }
-            self.all[step].changes.push((peer, change, writer));
-            self.all[step].sites.push(Arc::clone(&site));
+            let site = Arc::clone(&site);
+            self.all[step].changes.push(ServerChange {
+                server: peer,
+                change,
+                site,
+                previous_writer,
+            });
         }
     }
 
@@ -79,11 +85,11 @@ impl Steps {
                 server.unsaved_steps.clear();
             }
             server.last_save_step = step.or(server.last_save_step);
-            if let Some(call) = handled.map(|call| &mut self.all[call]) {
-                call.has_saved = true;
+            if let Some(handler) = handled.map(|call| &mut self.all[call].handler) {
+                handler.has_saved = true;
                 // A handler that rejects a snapshot may save the old one again.
                 if snapshot > 0 && is_new {
-                    call.snapshot = Some(snapshot);
+                    handler.snapshot = Some(snapshot);
                 }
             }
         }
@@ -120,12 +126,7 @@ impl Steps {
         let ongoing = thread.latest.filter(|_| thread.is_in_step);
         if let Some(step) = thread.last_reply_step.or(ongoing) {
             let earlier = &self.all[step];
-            let is_twice = |new: &Change| {
-                earlier
-                    .changes
-                    .iter()
-                    .any(|(server, old, _)| *server == peer && old.path == new.path)
-            };
+            let is_twice = |new: &Change| earlier.changes_of(peer).any(|old| old.path == new.path);
             let is_quick = thread.last_reply_step.is_some() || event.t < earlier.t + MILLISECOND;
             let is_late = event.t > earlier.t + LATE_NANOS;
             let is_in_order = last_change_step.is_none_or(|other| other <= step);
@@ -150,17 +151,18 @@ impl Steps {
             let reply = thread.last_reply_step.and(call.reply.as_deref());
             let returned = call.call.as_ref().and_then(|call| call.returned);
             let waited = returned.map_or(0, |(t, _)| event.t - t) / MILLISECOND;
+            let method = call.name();
             let head = match reply {
                 Some(_) if waited > MAX_JITTER_MILLIS => {
-                    format!("{party}, {waited} ms after {}'s reply to {} ", call.party, call.label)
+                    format!("{party}, {waited} ms after {}'s reply to {method} ", call.party)
                 }
-                Some(_) => format!("{party} gets {}'s reply to {} ", call.party, call.label),
-                None => format!("{party} continues its handler of {} ", call.label),
+                Some(_) => format!("{party} gets {}'s reply to {method} ", call.party),
+                None => format!("{party} continues its handler of {method} "),
             };
             text = format!("{head}{} {}", call.text, reply.unwrap_or_default());
-            continuation = Some((head, index, reply.is_some()));
+            continuation = Some(Continuation { head, arrival: index, has_reply: reply.is_some() });
         }
-        let step = self.push(event, Kind::Local, &site, text);
+        let step = self.push(event, Kind::Local, Label::Name(site), text);
         self.all[step].is_only_change = continuation.is_none() && event.server.is_some();
         self.all[step].continuation = continuation;
         self.all[step].party = party;

@@ -2,7 +2,7 @@
 
 use record::description::{self, Change};
 
-use crate::text::layout::without_equal_sides;
+use crate::text::layout::Field;
 
 /// Says how one description of a server differs from the one before.
 #[doc(hidden)]
@@ -11,16 +11,25 @@ pub fn state_changes(before: &str, after: &str) -> Vec<String> {
 }
 
 pub(crate) fn format_change(change: &Change) -> String {
+    change_field(change).to_string()
+}
+
+pub(crate) fn change_field(change: &Change) -> Field {
     let Change { path, old, new, is_of_items, is_in_some, .. } = change;
+    let with_verb =
+        |verb: &str, new| Field::Change { head: format!("{path} {verb}"), old: None, new };
+    let with_sides = |old, new| Field::Change { head: path.clone(), old, new };
     match (is_of_items, old.is_empty(), new.is_empty()) {
-        (true, true, _) => format!("{path} gains [{new}]"),
-        (true, _, true) => format!("{path} loses [{old}]"),
-        (true, ..) => format!("{path} loses [{old}] and gains [{new}]"),
-        (false, true, _) => format!("{path} = {new}"),
+        (true, true, _) => with_verb("gains", format!("[{new}]")),
+        (true, _, true) => with_verb("loses", format!("[{old}]")),
+        (true, ..) => with_verb(&format!("loses [{old}] and gains"), format!("[{new}]")),
+        (false, true, _) => with_verb("=", new.clone()),
+        // Different values may have the same abbreviation, as in `config {..} → {..}`.
+        _ if old == new => with_sides(None, "changes".to_owned()),
         _ => match old.strip_suffix('"').and_then(|old| new.strip_prefix(old)) {
-            Some(end) if old.len() > 20 && old != new => format!("{path} grows by \"{end}"),
-            _ if *is_in_some => without_equal_sides(&format!("{path} Some({old}) → Some({new})")),
-            _ => without_equal_sides(&format!("{path} {old} → {new}")),
+            Some(end) if old.len() > 20 => with_verb("grows by", format!("\"{end}")),
+            _ if *is_in_some => with_sides(Some(format!("Some({old})")), format!("Some({new})")),
+            _ => with_sides(Some(old.clone()), new.clone()),
         },
     }
 }

@@ -1,13 +1,15 @@
 //! Fits text into terminal lines by dropping its least important fields.
 
 use std::cmp::Reverse;
+use std::fmt;
 
+use printing::escaped;
 use record::debug::{self, Part, Shape};
 
 use crate::text::payload::{
     SHORT_LIST_LEN, is_identifier_char, shorten, shorten_apart, wanted_entry,
 };
-use crate::text::wrap::wrap;
+use crate::text::wrap::wrap_after;
 
 /// The size budget for each list: see [`shorten`].
 const LIST_BYTES: usize = 20;
@@ -32,13 +34,34 @@ pub(crate) enum Priority {
     Required,
 }
 
+/// A part of a step that may be shortened or dropped.
+#[derive(Clone)]
+pub(crate) enum Field {
+    /// A field of a message, such as `term=3`.
+    Payload(String),
+    /// A change of a state, such as `term 1 → 2`. Without `old`, the head has a verb: `log gains [7]`.
+    Change { head: String, old: Option<String>, new: String },
+}
+
+impl fmt::Display for Field {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Field::Payload(text) => f.write_str(text),
+            Field::Change { head, old: Some(old), new } => write!(f, "{head} {old} → {new}"),
+            Field::Change { head, old: None, new } => write!(f, "{head} {new}"),
+        }
+    }
+}
+
 /// Fixed text interleaved with lists of fields that may be dropped to save space.
 #[derive(Default)]
 pub(crate) struct Layout {
     /// Each list of fields, with the fixed text before it.
-    segments: Vec<(String, Vec<(String, Priority)>)>,
+    segments: Vec<(String, Vec<(Field, Priority)>)>,
     /// The fields of the other steps. A shortened field must not look like a different one of these.
     pub(crate) neighbours: Vec<String>,
+    /// The text after the last field. The layout leaves room for it, and the caller appends it.
+    pub(crate) remarks: String,
 }
 
 impl Layout {
@@ -48,13 +71,13 @@ impl Layout {
     }
 
     /// Appends a field after the latest fixed text.
-    pub(crate) fn push_field(&mut self, text: String, priority: Priority) {
-        self.segments.last_mut().expect("a phrase begins with words").1.push((text, priority));
+    pub(crate) fn push_field(&mut self, field: Field, priority: Priority) {
+        self.segments.last_mut().expect("a phrase begins with words").1.push((field, priority));
     }
 
     /// Replaces these paths by their file names, except inside field values.
     pub(crate) fn shorten_paths(&mut self, files: &[(&str, &str)]) {
-        for (words, _) in &mut self.segments {
+        for words in self.segments.iter_mut().map(|(words, _)| words).chain([&mut self.remarks]) {
             for (path, name) in files {
                 *words = words.replace(path, name);
             }
@@ -72,25 +95,35 @@ impl Layout {
             text += words;
             text += &kept.join(", ");
         }
-        printing::escaped(&text).into_owned()
+        escaped(&text).into_owned()
     }
 
     /// Shortens a field so that it differs from its neighbours, and a change so that its sides differ.
-    fn shorten_field(&self, field: &str, form: &dyn Fn(&str) -> String) -> String {
-        let short = form(field);
-        if short == field {
-            return short;
+    fn shorten_field(&self, field: &Field, form: &dyn Fn(&str) -> String) -> String {
+        let whole = field.to_string();
+        let short = form(&whole);
+        match field {
+            _ if short == whole => short,
+            Field::Change { head, old: Some(old), new }
+                if short == format!("{head} {0} → {0}", form(new)) =>
+            {
+                format!("{head} {}", shorten_apart(&[old, new], form).join(" → "))
+            }
+            Field::Change { .. } => short,
+            Field::Payload(text) => {
+                let name_len =
+                    text.find('=').filter(|&at| text[..at].chars().all(is_identifier_char));
+                let (name, value) = text.split_at(name_len.map_or(0, |at| at + 1));
+                let mut values = vec![value];
+                values.extend(self.neighbours.iter().filter_map(|it| it.strip_prefix(name)));
+                format!("{name}{}", shorten_apart(&values, form)[0])
+            }
         }
-        if let Some(path) = path_of_equal_sides(&short)
-            && let Some((old, new)) = field.strip_prefix(path).and_then(|it| it.split_once(" → "))
-        {
-            return format!("{path}{}", shorten_apart(&[old, new], form).join(" → "));
-        }
-        let name_len = field.find('=').filter(|&at| field[..at].chars().all(is_identifier_char));
-        let (name, value) = field.split_at(name_len.map_or(0, |at| at + 1));
-        let mut values = vec![value];
-        values.extend(self.neighbours.iter().filter_map(|it| it.strip_prefix(name)));
-        format!("{name}{}", shorten_apart(&values, form)[0])
+    }
+
+    /// Counts the lines of a rendered text together with the remarks.
+    fn count_lines(&self, text: &str, width: usize) -> usize {
+        wrap_after("", &format!("{text}{}", escaped(&self.remarks)), 0, width).len()
     }
 
     /// Returns the text with all fields.
@@ -106,13 +139,14 @@ impl Layout {
     pub(crate) fn height(&self, min: Priority, width: usize) -> usize {
         let mut forms = Vec::new();
         for (_, fields) in &self.segments {
-            let short = fields.iter().map(|(text, _)| shorten(&collapse(text), LIST_BYTES, &[]));
+            let short =
+                fields.iter().map(|it| shorten(&collapse(&it.0.to_string()), LIST_BYTES, &[]));
             forms.push(Vec::from_iter(short));
         }
         let text = self.render_selected(&|list, at| {
             (self.segments[list].1[at].1 >= min).then_some(forms[list][at].as_str())
         });
-        wrap(&text, width).len()
+        self.count_lines(&text, width)
     }
 
     /// Returns the text with the best fields that fit into these lines. Each list keeps one field,
@@ -122,10 +156,10 @@ impl Layout {
         let mut shown = Vec::new();
         for (list, (_, fields)) in self.segments.iter().enumerate() {
             shown.push(vec![None; fields.len()]);
-            for (at, (text, priority)) in fields.iter().enumerate() {
+            for (at, (field, priority)) in fields.iter().enumerate() {
                 let forms = [
-                    self.shorten_field(text, &|it| shorten(it, LIST_BYTES, wanted)),
-                    self.shorten_field(text, &|it| {
+                    self.shorten_field(field, &|it| shorten(it, LIST_BYTES, wanted)),
+                    self.shorten_field(field, &|it| {
                         shorten(&collapse_keeping(it, wanted), LIST_BYTES, wanted)
                     }),
                 ];
@@ -146,7 +180,7 @@ impl Layout {
             }
         }
         let mut best = self.render_selected(&|list, at| shown[list][at]);
-        let lines = lines.max(wrap(&best, width).len());
+        let lines = lines.max(self.count_lines(&best, width));
         // A long value must not crowd out other fields, unless it is involved in the failure.
         let mut tries = Vec::new();
         for (Reverse(priority), at, list, forms) in &order {
@@ -158,7 +192,7 @@ impl Layout {
             for form in forms {
                 let before = shown[*list][*at].replace(form);
                 let text = self.render_selected(&|list, at| shown[list][at]);
-                if wrap(&text, width).len() <= lines {
+                if self.count_lines(&text, width) <= lines {
                     best = text;
                     break;
                 }
@@ -167,16 +201,6 @@ impl Layout {
         }
         best
     }
-}
-
-/// Rewords a change whose sides look equal, such as `config {..} → {..}`.
-pub(crate) fn without_equal_sides(field: &str) -> String {
-    path_of_equal_sides(field).map_or_else(|| field.to_owned(), |path| format!("{path}changes"))
-}
-
-fn path_of_equal_sides(change: &str) -> Option<&str> {
-    let (before, new) = change.split_once(" → ")?;
-    before.strip_suffix(new).filter(|path| path.ends_with(' '))
 }
 
 /// Replaces the long groups of a field: a list by its length, and any other by `..`.
@@ -221,9 +245,9 @@ mod tests {
     fn the_least_informative_fields_go_first_and_no_value_is_cut() {
         let mut layout = Layout::default();
         layout.push_text("Put ");
-        layout.push_field("client=123456".to_owned(), Priority::Low);
-        layout.push_field(format!("log={:?}", [1000; 30]), Priority::Normal);
-        layout.push_field("key=\"a b\"".to_owned(), Priority::Top);
+        layout.push_field(Field::Payload("client=123456".to_owned()), Priority::Low);
+        layout.push_field(Field::Payload(format!("log={:?}", [1000; 30])), Priority::Normal);
+        layout.push_field(Field::Payload("key=\"a b\"".to_owned()), Priority::Top);
         assert_eq!(layout.fit(1, 35, &[]), r#"Put log=[30 items], key="a b", .."#);
         assert_eq!(layout.fit(1, 20, &[]), r#"Put key="a b", .."#);
     }
@@ -232,9 +256,12 @@ mod tests {
     fn a_long_value_gives_way_to_later_fields_and_keeps_its_variant() {
         let mut layout = Layout::default();
         layout.push_text("");
-        layout.push_field("n=1".to_owned(), Priority::Normal);
-        layout.push_field("phase={Accept={round=27, peer=4, v=1}}".to_owned(), Priority::Normal);
-        layout.push_field("applied=0".to_owned(), Priority::Normal);
+        layout.push_field(Field::Payload("n=1".to_owned()), Priority::Normal);
+        layout.push_field(
+            Field::Payload("phase={Accept={round=27, peer=4, v=1}}".to_owned()),
+            Priority::Normal,
+        );
+        layout.push_field(Field::Payload("applied=0".to_owned()), Priority::Normal);
         assert_eq!(layout.fit(1, 50, &[]), "n=1, phase={Accept={..}}, applied=0");
     }
 
@@ -243,7 +270,8 @@ mod tests {
         let mut layout = Layout::default();
         layout.push_text("");
         let [old, new] = [1, 2].map(|n| format!("\"{0}{n}{0}\"", "x".repeat(50)));
-        layout.push_field(format!("value {old} → {new}"), Priority::Normal);
+        let change = Field::Change { head: "value".to_owned(), old: Some(old), new };
+        layout.push_field(change, Priority::Normal);
         let text = layout.fit(1, 80, &[]);
         let (old, new) = text.split_once(" → ").unwrap();
         assert!(old.contains("x1x") && new.contains("x2x"), "{text}");

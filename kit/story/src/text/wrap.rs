@@ -22,10 +22,6 @@ pub(crate) fn paragraph(head: &str, text: &str) -> Vec<String> {
     wrap_after(head, &escaped(text), head.len() - head.trim_start().len() + 2, WIDTH)
 }
 
-pub(super) fn wrap(text: &str, width: usize) -> Vec<String> {
-    wrap_after("", text, 0, width)
-}
-
 /// Wraps a text that follows `head`, and indents the later lines by `margin`.
 pub(crate) fn wrap_after(head: &str, mut text: &str, margin: usize, width: usize) -> Vec<String> {
     let mut lines = Vec::new();
@@ -75,6 +71,10 @@ fn can_break(before: &str, after: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn wrap(text: &str, width: usize) -> Vec<String> {
+        wrap_after("", text, 0, width)
+    }
 
     #[test]
     fn a_line_breaks_outside_of_strings_if_it_can() {

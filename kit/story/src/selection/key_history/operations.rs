@@ -23,6 +23,7 @@ pub(super) struct Operation<'a> {
     pub(super) key: &'a str,
     /// The value, if it is a write.
     pub(super) value: Option<&'a str>,
+    is_rejected: bool,
     /// The calls that have its key: those of the clerk, their copies, and those of their handlers.
     pub(super) calls: Vec<usize>,
     /// The call whose reply has ended it.
@@ -45,10 +46,17 @@ impl<'a> Operations<'a> {
             rejections: Rejections::default(),
         };
         for (index, step) in run.steps.all.iter().enumerate().skip(run.service_start) {
-            if let Some(key) = &step.key {
-                let value = step.value.as_deref();
-                let operation =
-                    Operation { start: index, key, value, calls: vec![], final_call: None };
+            if let Some(info) = &step.operation
+                && let Some(key) = &info.key
+            {
+                let operation = Operation {
+                    start: index,
+                    key,
+                    value: info.value.as_deref(),
+                    is_rejected: info.is_rejected,
+                    calls: vec![],
+                    final_call: None,
+                };
                 found.all.insert(index, operation);
             } else if groups.is_service_call(step) {
                 found.add_call(index);
@@ -84,7 +92,7 @@ impl<'a> Operations<'a> {
             for &call in operation.calls.iter().filter(|&&call| run[call].is_client_call()) {
                 let reply = run[call].reply.as_deref().unwrap_or_default();
                 let is_last = operation.final_call == Some(call);
-                if is_last && !run[operation.start].is_rejected {
+                if is_last && !operation.is_rejected {
                     self.rejections.accept(reply);
                 } else if is_last || operation.final_call.is_some() && caller_got_reply(run, call) {
                     self.rejections.reject(reply);
@@ -101,7 +109,7 @@ impl<'a> Operations<'a> {
     /// operations if a report can hold them.
     pub(super) fn history(&self, key: &str) -> Vec<usize> {
         let all = Vec::from_iter(self.for_key(key));
-        let rejected = all.iter().rev().filter(|it| self.run[it.start].is_rejected);
+        let rejected = all.iter().rev().filter(|it| it.is_rejected);
         let mut shown = Vec::from_iter(rejected.take(super::PRIORITY_WRITES));
         if all.len() <= super::KEY_HISTORY_LINES {
             shown.extend(all.iter().rev());
@@ -159,7 +167,7 @@ impl<'a> Operations<'a> {
         let value = write.value.filter(|it| !it.is_empty());
         let mut calls = write.calls.clone();
         calls.retain(|&call| {
-            self.run[call].changes.iter().any(|it| Some(it.1.new.trim_matches('"')) == value)
+            self.run[call].changes.iter().any(|it| Some(it.change.new.trim_matches('"')) == value)
         });
         calls
     }
@@ -174,9 +182,7 @@ impl<'a> Operations<'a> {
         let run = self.run;
         let mut steps = Vec::from_iter(operation.final_call);
         // A clerk's result may differ from its last reply.
-        if run[operation.start].is_rejected
-            || operation.final_call.is_some_and(|it| self.is_rejection(it))
-        {
+        if operation.is_rejected || operation.final_call.is_some_and(|it| self.is_rejection(it)) {
             steps.push(operation.start);
         }
         steps.extend(self.accepted_calls(operation));
@@ -185,7 +191,9 @@ impl<'a> Operations<'a> {
         doubtful.retain(|&call| match &run[call] {
             step if step.kind == Kind::Loss => !step.is_client_call(),
             step => {
-                step.has_saved || step.reply.is_none() || step.answered_at > step.t + LATE_NANOS
+                step.handler.has_saved
+                    || step.reply.is_none()
+                    || step.answered_at > step.t + LATE_NANOS
             }
         });
         steps.extend(first_and_last(doubtful));

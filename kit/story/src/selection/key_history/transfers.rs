@@ -7,6 +7,7 @@ use record::debug;
 use super::TargetKey;
 use super::groups::Groups;
 use super::operations::{Operation, Operations, caller_got_reply};
+use crate::selection::evidence::Remark;
 use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Step};
 use crate::text::{heuristics, payload};
@@ -23,7 +24,7 @@ pub(super) struct Transfers {
     /// The omitted calls: rejections, and calls whose reply a later one superseded.
     pub(super) rejected: Vec<usize>,
     /// Whether a call has the key, if its method carries data.
-    pub(super) remarks: BTreeMap<usize, String>,
+    pub(super) remarks: BTreeMap<usize, Vec<Remark>>,
 }
 
 /// `write` is the operation that the wrong read contradicts, with the step at which a put may have
@@ -48,7 +49,7 @@ pub(super) fn find(
             None => !target.key.is_empty() && has_key(step, target.key),
         };
         if is_relevant {
-            let request = (groups.group_of(&step.party), &step.label, &step.text);
+            let request = (groups.group_of(&step.party), step.name(), &step.text);
             requests.entry(request).or_default().push(call);
         }
     }
@@ -113,7 +114,7 @@ impl Transfers {
         let mut lost = None;
         for (at, &call) in self.steps.iter().enumerate() {
             let step = &run[call];
-            if !with_data.contains(&*step.label) || step.kind == Kind::Loss {
+            if !with_data.contains(step.name()) || step.kind == Kind::Loss {
                 continue;
             }
             let write = write.filter(|_| written.is_some_and(|written| written < call));
@@ -126,14 +127,15 @@ impl Transfers {
             let expected = write.filter(|&(_, overwritten)| call < overwritten);
             let missing = expected.and_then(|(write, _)| write.value).filter(|&value| lacks(value));
             let remark = match missing {
-                _ if lacks(key) => format!("data without key \"{key}\""),
+                _ if lacks(key) => Remark::Other(format!("data without key \"{key}\"")),
                 _ if !has_key(step, key) => continue,
                 Some(value) => {
-                    format!("data with key \"{key}\", without value \"{}\"", truncate(value))
+                    let value = truncate(value);
+                    Remark::Other(format!("data with key \"{key}\", without value \"{value}\""))
                 }
-                None => key_remark(key),
+                None => Remark::HasKey(key.to_owned()),
             };
-            self.remarks.insert(call, remark);
+            self.remarks.insert(call, vec![remark]);
             if write.is_some() && (lacks(key) || missing.is_some()) {
                 lost.get_or_insert(at);
                 self.before_first_gap.get_or_insert(self.steps[at.saturating_sub(1)]);
@@ -163,7 +165,7 @@ impl Transfers {
                     && earlier.answered_at <= step.t
                     && groups.group_of(&earlier.party) == groups.group_of(&step.party)
                 {
-                    methods.entry(number).or_default().push(&earlier.label);
+                    methods.entry(number).or_default().push(earlier.name());
                 }
             }
             if !self.rejected.contains(&call) {
@@ -171,21 +173,15 @@ impl Transfers {
             }
             if let Some((number, mut methods)) = methods.pop_last() {
                 methods.dedup();
-                let remark = self.remarks.entry(call).or_default();
-                let separator = if remark.is_empty() { "" } else { "; " };
                 let methods = methods.join(" and ");
-                *remark += &format!(
-                    "{separator}{}'s group had already answered {methods} for {name}={number}",
+                let remark = format!(
+                    "{}'s group had already answered {methods} for {name}={number}",
                     step.party
                 );
+                self.remarks.entry(call).or_default().push(Remark::Other(remark));
             }
         }
     }
-}
-
-/// Returns the remark on a call whose data has the key.
-pub(crate) fn key_remark(key: &str) -> String {
-    format!("data with key \"{key}\"")
 }
 
 fn config_number(step: &Step) -> Option<(String, u64)> {
@@ -210,10 +206,10 @@ fn methods_with_data<'a>(run: &'a Run, calls: &[usize], all: &Operations) -> BTr
     let keys = all.keys();
     let mut methods = BTreeSet::new();
     for step in calls.iter().map(|&call| &run[call]) {
-        if !methods.contains(&*step.label)
+        if !methods.contains(step.name())
             && payloads(step).flat_map(payload::keys).any(|it| keys.contains(it))
         {
-            methods.insert(&*step.label);
+            methods.insert(step.name());
         }
     }
     methods

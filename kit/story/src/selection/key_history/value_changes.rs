@@ -4,7 +4,7 @@ use record::description::Change;
 
 use super::KeyHistory;
 use crate::selection::named::Named;
-use crate::steps::Kind;
+use crate::steps::{Kind, ServerChange};
 use crate::text::heuristics;
 
 /// How many of the last changes on the server that has answered count as recent.
@@ -32,7 +32,7 @@ impl KeyHistory<'_> {
             named.steps.extend(self.transfers.before_first_gap);
         }
         for &step in ranked.iter().chain(&named.steps) {
-            for (_, change, _) in &run[step].changes {
+            for ServerChange { change, .. } in &run[step].changes {
                 // `leaving[9]` concerns shard 9, but `shards[9].values["11"]` not the key "1".
                 let is_of_shard = target.shard.is_some_and(|shard| {
                     heuristics::is_in_item(&change.path, shard)
@@ -68,8 +68,10 @@ impl KeyHistory<'_> {
             // The whole description changes if a server says only that it is locked.
             let is_known = |it: &Change| it.path != "state" || it.is_of_items;
             let changes =
-                step.changes.iter().filter(|it| step.t <= read.answered_at && is_known(&it.1));
-            for (server, change, _) in changes.filter(|it| target.is_changed_by(&it.1)) {
+                step.changes.iter().filter(|it| step.t <= read.answered_at && is_known(&it.change));
+            for ServerChange { server, change, .. } in
+                changes.filter(|it| target.is_changed_by(&it.change))
+            {
                 if step.kind == Kind::Arrival && !step.is_client_call() {
                     transfer.get_or_insert(index);
                 }
