@@ -170,13 +170,13 @@ impl OperationProfiler {
     }
 
     /// Shows the last operation if it alone has broken a limit, and else a typical one.
-    pub(super) fn describe(mut self, is_single: bool) -> Option<Vec<String>> {
+    pub(super) fn describe(&self, is_single: bool) -> Option<Vec<String>> {
         let (which, millis) = if is_single {
             ("the slow", self.last_millis)
         } else {
             ("a typical", self.typical_millis()?)
         };
-        let (_, mut lines) = self.by_duration.remove(&millis)?;
+        let mut lines = self.by_duration.get(&millis)?.1.clone();
         lines[0] = format!("{which} operation, {}", lines[0]);
         Some(lines)
     }

@@ -264,10 +264,8 @@ impl Operations {
     }
 
     /// Lists the RPCs that the watched function made when this thread last called it.
-    pub(super) fn describe_returned(&self, thread: u64) -> Vec<String> {
-        let Some((operation, end)) = self.watched_calls.get(&thread) else {
-            return Vec::new();
-        };
+    pub(super) fn describe_returned(&self, thread: u64) -> Option<Vec<String>> {
+        let (operation, end) = self.watched_calls.get(&thread)?;
         let calls = match operation.omitted_calls {
             _ if operation.requests.is_empty() => "without a call".to_owned(),
             0 => "after these calls:".to_owned(),
@@ -278,7 +276,7 @@ impl Operations {
         for request in &operation.requests {
             lines.push(format!("{} ({})", request.describe(format_fields), request.site));
         }
-        lines
+        Some(lines)
     }
 }
 

@@ -13,6 +13,9 @@ use crate::text::heuristics::{Counter, counter_kind};
 use crate::text::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
 use crate::text::{WIDE_LIST_BYTES, payload};
 
+/// Chooses servers by their numbers.
+type IsShown<'a> = &'a dyn Fn(u64) -> bool;
+
 #[derive(Debug, Default)]
 struct State {
     read_at: u64,
@@ -73,14 +76,21 @@ impl States {
         self.persisted_sizes.insert(server, [state, snapshot]);
     }
 
+    fn shown(&self, is_shown: IsShown) -> Vec<(u64, &State)> {
+        self.servers.iter().map(|(&id, state)| (id, state)).filter(|it| is_shown(it.0)).collect()
+    }
+
     pub(super) fn retain(&mut self, keep: impl Fn(u64) -> bool) {
         self.servers.retain(|&id, _| keep(id));
         self.persisted_sizes.retain(|&id, _| keep(id));
     }
 
-    /// Quotes the longest field of all servers, if the table has only its summary.
-    pub(super) fn describe_longest_field(&self) -> Option<String> {
-        let all = self.servers.iter().flat_map(|(id, it)| it.values.iter().map(move |it| (id, it)));
+    /// Quotes the longest field of these servers, if the table has only its summary.
+    pub(super) fn describe_longest_field(&self, is_shown: IsShown) -> Option<String> {
+        let all = self
+            .shown(is_shown)
+            .into_iter()
+            .flat_map(|(id, it)| it.values.iter().map(move |it| (id, it)));
         let (id, (name, value)) = all.rev().max_by_key(|(_, (_, value))| value.len())?;
         let value = payload::plain_field(name, value);
         let contents =
@@ -89,9 +99,15 @@ impl States {
             .then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }
 
-    /// Returns the fields of all states. Marks the states that could not be read at the time `end`.
-    pub(super) fn fields(&self, mut fields: Fields, faults: &Faults, end: u64) -> Vec<Field> {
-        for (&id, state) in &self.servers {
+    /// Returns the fields of these states, and marks those that could not be read at `end`.
+    pub(super) fn fields(
+        &self,
+        mut fields: Fields,
+        is_shown: IsShown,
+        faults: &Faults,
+        end: u64,
+    ) -> Vec<Field> {
+        for (id, state) in self.shown(is_shown) {
             if faults.is_down(id) {
                 fields.mark(id, "down", state.read_at);
             } else if state.read_at + MILLISECOND < end {
@@ -101,7 +117,7 @@ impl States {
                 fields.add(id, name, value);
             }
         }
-        for (&id, [state, snapshot]) in &self.persisted_sizes {
+        for (&id, [state, snapshot]) in self.persisted_sizes.iter().filter(|it| is_shown(*it.0)) {
             fields.add(id, "saved state", &format!("{state} bytes"));
             fields.add(id, "saved snapshot", &format!("{snapshot} bytes"));
         }
@@ -110,14 +126,14 @@ impl States {
             let name = field.name.split('[').next().unwrap_or_default();
             field.sites = self.sites.get(name).cloned().unwrap_or_default();
         }
-        fields.extend(self.view_fields());
+        fields.extend(self.view_fields(is_shown));
         fields
     }
 
     /// Returns the fields of the views, which are short already, unless all their lists are empty.
-    fn view_fields(&self) -> Vec<Field> {
+    fn view_fields(&self, is_shown: IsShown) -> Vec<Field> {
         let mut fields: BTreeMap<String, Field> = BTreeMap::new();
-        for (&id, state) in self.servers.iter().filter(|(_, state)| !state.view.is_empty()) {
+        for (id, state) in self.shown(is_shown).into_iter().filter(|it| !it.1.view.is_empty()) {
             for (name, value) in description::fields(&state.view) {
                 let field = fields.entry(name.clone()).or_default();
                 field.name = format!("{VIEW_PREFIX}{name}");

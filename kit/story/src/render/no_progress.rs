@@ -1,4 +1,6 @@
-//! Formats the report on a period without progress: waits, RPC statistics and server states.
+//! Prints the summary of a stuck run: waits, RPC statistics and server states.
+//!
+//! It reads only the stored [`Stretch`], whose sections `no_progress/kinds.rs` has chosen.
 
 use printing::escaped;
 use record::progress::{Link, Messages, Stretch};
@@ -26,6 +28,8 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
+/// Prints the sections, and so decides their order: the wait chain, the history, the other threads,
+/// the situation, the groups, and then the calls and the states.
 pub(crate) fn lines(
     story: &Story,
     period: &Stretch,
@@ -185,6 +189,7 @@ fn legend(links: &[Link]) -> &'static str {
     if has_series { " (a … b means first a, later b)" } else { "" }
 }
 
+/// A stored field is text, so only its `…` shows that it has had several values.
 fn has_series(messages: &Messages) -> bool {
     messages.fields.iter().any(|field| field.contains(" … "))
 }

@@ -1,0 +1,147 @@
+//! Fills the sections of a stuck run's summary. `kinds.rs` says which of them a run has.
+
+use record::FailureKind;
+use record::progress::Stretch;
+
+use super::operations::Operation;
+use super::wait_chains::WaitReporter;
+use super::{LONG_WAIT_NANOS, Progress};
+use crate::text::heuristics;
+use crate::text::state_table::Fields;
+
+pub(super) struct Sections<'a> {
+    pub(super) period: Stretch,
+    progress: &'a Progress,
+    /// The operation that the report follows, and its thread.
+    followed: Option<(u64, &'a Operation)>,
+    /// Calls since this time count as ongoing.
+    cutoff: u64,
+}
+
+impl<'a> Sections<'a> {
+    /// Begins with what all kinds have: the faults, and whether threads wait for each other.
+    pub(super) fn new(progress: &'a Progress) -> Self {
+        let Progress { finding, threads, faults, period_start, end, .. } = progress;
+        let mut period = Stretch::default();
+        period.since = *period_start;
+        period.situation.extend(faults.describe(*end));
+        let mut waiters = finding.threads.iter().filter_map(|id| threads.live.get(id));
+        period.is_cycle =
+            finding.kind == FailureKind::Deadlock && waiters.any(|it| it.blocked_on.is_some());
+        let cutoff = end.saturating_sub(LONG_WAIT_NANOS.max((end - period_start) / 4));
+        Sections { period, progress, followed: threads.first_pending(), cutoff }
+    }
+
+    /// Adds the servers and the threads that the test waits for.
+    pub(super) fn add_wait_chain(&mut self) -> WaitReporter<'a> {
+        let Progress { finding, threads, loops, rpc_stats, end, .. } = self.progress;
+        self.period.behind.clone_from(&finding.servers);
+        if self.period.behind.is_empty() {
+            self.period.behind.extend(self.followed.and_then(|(_, it)| it.peer));
+        }
+        let mut waits = WaitReporter { threads, loops, rpc_stats, end: *end, reported: vec![] };
+        if let Some((thread, operation)) = self.followed {
+            self.period.chain = waits.describe_chain(thread, operation);
+        }
+        waits
+    }
+
+    /// Adds the wait chain, the writes around its last thread, and the other stuck threads.
+    pub(super) fn add_all_waits(&mut self) {
+        let Progress { threads, write_logs, states, end, .. } = self.progress;
+        let waits = self.add_wait_chain();
+        if let Some(thread) = waits.reported.last()
+            && let Some(site) = threads.live.get(thread).and_then(|live| live.site.as_ref())
+            && let Some((file, _)) = site.rsplit_once(':')
+        {
+            self.period.history.extend(write_logs.describe(*thread, file, *end));
+        }
+        let suspects = if threads.operations.has_clients { &[] } else { &self.period.behind[..] };
+        self.period.threads = waits.other_waits(suspects, states, self.cutoff);
+    }
+
+    pub(super) fn add_survivors(&mut self, server: u64) {
+        self.period.history.push(self.progress.threads.describe_survivors(server));
+        self.period.behind = vec![server];
+    }
+
+    pub(super) fn add_config_changes(&mut self) {
+        let Progress { changes, names, .. } = self.progress;
+        self.period.history.extend(changes.describe(names).map(|line| vec![line]));
+    }
+
+    /// Adds what has last happened to the shard that the test waits for.
+    pub(super) fn add_shard_history(&mut self) {
+        let Some(shard) = self.followed.and_then(|(_, it)| it.shard) else { return };
+        let Progress { threads, rpc_stats, changes, names, states, end, .. } = self.progress;
+        let others = threads.live.keys().filter(|&&it| !threads.operations.is_in_operation(it));
+        let ongoing = Vec::from_iter(others.filter_map(|&thread| rpc_stats.call_of(thread)));
+        let mut lines = threads.operations.transfer_lines(shard, &ongoing, *end);
+        lines.extend(changes.describe_shard(names, shard, states));
+        if !lines.is_empty() {
+            let heading = format!(
+                "calls and changes that seem to concern shard {shard} (all may be correct):"
+            );
+            self.period.history.push([vec![heading], lines].concat());
+        }
+    }
+
+    pub(super) fn add_longest_field(&mut self) {
+        let Progress { finding, states, faults, .. } = self.progress;
+        // With a limit of 0, as for a snapshot that is not allowed, a shorter field would not help.
+        if finding.expected.as_deref() != Some("0") {
+            let is_shown = |id| self.is_relevant(id) && !faults.is_down(id);
+            self.period.situation.extend(states.describe_longest_field(&is_shown));
+        }
+    }
+
+    /// Adds the table of states, and the counters in them that have decreased.
+    pub(super) fn add_states(&mut self) {
+        let Progress { finding, threads, states, changes, faults, names, end, .. } = self.progress;
+        self.period.situation.extend(changes.regressions.values().cloned());
+        // A group that is down may have taken a shard with it.
+        let is_in_groups = threads.operations.has_clients && names.config_group().is_some();
+        let is_shown = |id| self.is_relevant(id) && (is_in_groups || !faults.is_down(id));
+        let shard = self.followed.and_then(|(_, it)| it.shard);
+        let fields = Fields::new(shard, finding.index, finding.key.as_slice());
+        self.period.fields = states.fields(fields, &is_shown, faults, *end);
+        if is_in_groups {
+            self.period.fields.retain(|field| {
+                let is_empty = field.values.iter().all(|(_, it)| it == "{}" || it == "[]");
+                !is_empty && !heuristics::is_previous_config(&field.name)
+            });
+        }
+    }
+
+    /// Adds the calls that go on, and those that have stopped. A service's own calls are listed
+    /// apart from those of its consensus layer.
+    pub(super) fn add_calls(&mut self) {
+        let Progress { threads, rpc_stats, service_calls, faults, names, .. } = self.progress;
+        let period = &mut self.period;
+        let client = self.followed.map(|(_, operation)| &operation.client);
+        if threads.operations.has_clients {
+            period.counted_since = Some(self.progress.counted_since);
+            let (links, retries) = service_calls.links(client, faults, names);
+            period.links = links;
+            self.progress.add_consensus_layer(period, retries, client);
+        } else {
+            period.links = rpc_stats.active_since(self.cutoff, &period.behind, faults, &|_| true);
+            period.stopped = rpc_stats.stopped_links(&period.links, client, faults, &|_| true);
+        }
+    }
+
+    /// If an operation has been timed, its steps replace the wait chain and the states.
+    pub(super) fn prefer_slow_operation(&mut self) {
+        // A limit for a single operation names its key.
+        let is_single = self.progress.finding.key.is_some();
+        if let Some(steps) = self.progress.profiler.describe(is_single) {
+            self.period.chain = steps;
+            self.period.fields.clear();
+        }
+    }
+
+    /// Each job of a test has its own server, and is independent of the others.
+    fn is_relevant(&self, server: u64) -> bool {
+        self.followed.and_then(|(_, it)| it.peer).is_none_or(|awaited| awaited == server)
+    }
+}
