@@ -2,8 +2,8 @@
 //!
 //! For a wrong result, these are the history of its key. For a broken rule, a term, a panic or a
 //! kill, they are the steps that the check names. For any other failure, the selection works
-//! backwards from the key steps, which the evidence in the [`Finding`] points to. It repeatedly adds
-//! the step that most likely caused one of the selected steps.
+//! backwards from the key steps, which the evidence in the [`Finding`] points to. It repeatedly
+//! adds the step that most likely caused one of the selected steps.
 
 mod causes;
 pub(crate) mod evidence;

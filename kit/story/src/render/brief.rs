@@ -3,7 +3,8 @@
 use printing::{escaped, without_middle};
 
 use crate::render::key_table::{self, Table};
-use crate::render::step::{layout_saved, layout_step, only_remarked_key, ranked_change, remarks};
+use crate::render::remarks::{only_remarked_key, remarks};
+use crate::render::step::{layout_saved, layout_step, ranked_change};
 use crate::selection::evidence::Evidence;
 use crate::selection::key_history::KEY_HISTORY_LINES;
 use crate::steps::run_stats::Run;

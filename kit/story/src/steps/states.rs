@@ -6,10 +6,7 @@ use record::description::{self, Change};
 use record::payload_text::plain_among;
 
 use super::step::Continuation;
-use super::{Event, Kind, LATE_NANOS, Label, Party, ServerChange, Steps, site_of};
-
-/// A thread's changes belong to one step only within this time.
-const MILLISECOND: u64 = 1_000_000;
+use super::{Event, Kind, LATE_NANOS, Label, MILLISECOND, Party, ServerChange, Steps, site_of};
 
 /// Delays up to this long may be caused by the scheduler alone.
 const MAX_JITTER_MILLIS: u64 = 2;
@@ -127,6 +124,7 @@ impl Steps {
         if let Some(step) = thread.last_reply_step.or(ongoing) {
             let earlier = &self.all[step];
             let is_twice = |new: &Change| earlier.changes_of(peer).any(|old| old.path == new.path);
+            // A thread's changes belong to one step only within a millisecond.
             let is_quick = thread.last_reply_step.is_some() || event.t < earlier.t + MILLISECOND;
             let is_late = event.t > earlier.t + LATE_NANOS;
             let is_in_order = last_change_step.is_none_or(|other| other <= step);

@@ -1,4 +1,4 @@
-//! Defines a step. `calls.rs`, `faults.rs` and `states.rs` build steps, and `render/step.rs` words them.
+//! Defines a step, and the facts that belong to each kind of step.
 
 use std::fmt;
 use std::sync::Arc;
@@ -191,7 +191,8 @@ pub(crate) struct FaultInfo {
 }
 
 /// What a restarting server finds on its disk. `add_restart` in `faults.rs` creates the step, and
-/// writes its sentence. `render/step.rs` adds these fields in a report, and `search.rs` in a search.
+/// writes its sentence. A report prints `saved` in `render/step.rs`, and `snapshot` in
+/// `render/remarks.rs`. A search prints `saved` in `search.rs`.
 #[derive(Debug)]
 pub(crate) struct RestartInfo {
     /// The parts of the disk, as fields.

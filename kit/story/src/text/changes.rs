@@ -14,6 +14,7 @@ pub(crate) fn format_change(change: &Change) -> String {
     change_field(change).to_string()
 }
 
+/// Words a change, and keeps its parts apart for a [`Layout`](super::layout::Layout).
 pub(crate) fn change_field(change: &Change) -> Field {
     let Change { path, old, new, is_of_items, is_in_some, .. } = change;
     let with_verb =
@@ -31,5 +32,14 @@ pub(crate) fn change_field(change: &Change) -> Field {
             _ if *is_in_some => with_sides(Some(format!("Some({old})")), format!("Some({new})")),
             _ => with_sides(Some(old.clone()), new.clone()),
         },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_value_that_is_the_end_of_the_old_one_is_shown() {
+        let changes = super::state_changes("role=Pre Candidate", "role=Candidate");
+        assert_eq!(changes, ["role Pre Candidate → Candidate"]);
     }
 }

@@ -39,7 +39,7 @@ pub(crate) enum Priority {
 pub(crate) enum Field {
     /// A field of a message, such as `term=3`.
     Payload(String),
-    /// A change of a state, such as `term 1 → 2`. Without `old`, the head has a verb: `log gains [7]`.
+    /// A change of a state, such as `term 1 → 2`. Some have no old value, as in `log gains [7]`.
     Change { head: String, old: Option<String>, new: String },
 }
 
