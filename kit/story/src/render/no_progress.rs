@@ -29,7 +29,8 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 type Block = (String, Vec<String>);
 
 /// Prints the sections, and so decides their order: the wait chain, the history, the other threads,
-/// the situation, the groups, and then the calls and the states.
+/// the situation, the groups, and then the calls and the states. A service has these last two in the
+/// opposite order. Some reports end early, so a section that moves down may no longer be printed.
 pub(crate) fn lines(
     story: &Story,
     period: &Stretch,
@@ -49,6 +50,8 @@ pub(crate) fn lines(
     for sentence in threads.chain(&period.situation).chain(&groups) {
         lines.extend(paragraph("", &annotate(sentence)));
     }
+    // The test waits for a killed server, or for the effect of a call. Calls and states explain
+    // neither.
     if period.has_returned {
         return lines;
     }

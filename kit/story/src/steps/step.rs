@@ -16,7 +16,8 @@ pub(crate) struct Step {
     pub(crate) party: Party,
     pub(crate) thread: u64,
     pub(crate) label: Label,
-    /// The arguments of a call, or else what happens.
+    /// The arguments of a call, or else what happens. Its values and its length also affect which
+    /// steps a report shows.
     pub(crate) text: String,
     /// The reply of a call, or the result of an action.
     pub(crate) reply: Option<String>,
