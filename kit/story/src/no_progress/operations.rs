@@ -4,15 +4,14 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use record::step::{Site, Step, What};
 
+use super::LONG_WAIT_NANOS;
 use super::message_stats::{MessageStats, shards_of};
 use super::rpc_stats::{PendingCall, RpcStats};
-use super::{LONG_WAIT_NANOS, fmt_secs};
 use crate::collections::IdMap;
-use crate::layout::collapse;
-use crate::payload;
-use crate::rejections::is_wrong_leader;
-use crate::render::WIDTH;
 use crate::steps::Party;
+use crate::text::layout::collapse;
+use crate::text::rejections::is_wrong_leader;
+use crate::text::{WIDTH, fmt_secs, payload};
 
 /// The number of recent requests kept for each operation.
 const MAX_REQUESTS: usize = 7;
@@ -265,10 +264,8 @@ impl Operations {
     }
 
     /// Lists the RPCs that the watched function made when this thread last called it.
-    pub(super) fn describe_returned(&self, thread: u64) -> Vec<String> {
-        let Some((operation, end)) = self.watched_calls.get(&thread) else {
-            return Vec::new();
-        };
+    pub(super) fn describe_returned(&self, thread: u64) -> Option<Vec<String>> {
+        let (operation, end) = self.watched_calls.get(&thread)?;
         let calls = match operation.omitted_calls {
             _ if operation.requests.is_empty() => "without a call".to_owned(),
             0 => "after these calls:".to_owned(),
@@ -279,7 +276,7 @@ impl Operations {
         for request in &operation.requests {
             lines.push(format!("{} ({})", request.describe(format_fields), request.site));
         }
-        lines
+        Some(lines)
     }
 }
 

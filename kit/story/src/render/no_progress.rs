@@ -1,17 +1,16 @@
-//! Formats the report on a period without progress: waits, RPC statistics and server states.
+//! Prints the summary of a stuck run: waits, RPC statistics and server states.
+//!
+//! It reads only the stored [`Stretch`], whose sections `no_progress/kinds.rs` has chosen.
 
 use printing::escaped;
 use record::progress::{Link, Messages, Stretch};
 use record::story::Story;
 
-use super::rpc_stats::MIN_LOOP_CALLS;
-use super::{LONG_WAIT_NANOS, fmt_secs, server_list};
 use crate::collections::set;
-use crate::layout::wrap_after;
-use crate::render::{Length, WIDTH};
-use crate::rows::Annotate;
-use crate::state_table;
-use crate::steps::group;
+use crate::no_progress::{LONG_WAIT_NANOS, MIN_LOOP_CALLS};
+use crate::text::servers::{describe_groups, server_list, servers_by_value};
+use crate::text::wrap::{bullets, paragraph, wrap_after};
+use crate::text::{Annotate, Length, WIDTH, fmt_secs, state_table};
 
 /// Approximate line budgets for the sections of a failure report.
 const CALL_LINES: usize = 7;
@@ -29,6 +28,9 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
+/// Prints the sections, and so decides their order: the wait chain, the history, the other threads,
+/// the situation, the groups, and then the calls and the states. A service has these last two in the
+/// opposite order. Some reports end early, so a section that moves down may no longer be printed.
 pub(crate) fn lines(
     story: &Story,
     period: &Stretch,
@@ -48,6 +50,8 @@ pub(crate) fn lines(
     for sentence in threads.chain(&period.situation).chain(&groups) {
         lines.extend(paragraph("", &annotate(sentence)));
     }
+    // The test waits for a killed server, or for the effect of a call. Calls and states explain
+    // neither.
     if period.has_returned {
         return lines;
     }
@@ -143,21 +147,6 @@ fn service_link_lines(link: &Link, annotate: Annotate) -> Vec<String> {
     lines
 }
 
-/// Formats a heading and the sentences that follow it.
-pub(crate) fn bullets(list: &[String]) -> Vec<String> {
-    let Some((first, rest)) = list.split_first() else { return Vec::new() };
-    let mut lines = paragraph("", first);
-    for sentence in rest {
-        lines.extend(paragraph("  - ", sentence));
-    }
-    lines
-}
-
-/// Wraps a text after an indent or a bullet. Its further lines hang by two columns.
-pub(crate) fn paragraph(head: &str, text: &str) -> Vec<String> {
-    wrap_after(head, &escaped(text), head.len() - head.trim_start().len() + 2, WIDTH)
-}
-
 /// Returns the first blocks until `max_lines` is reached, then the names of the others.
 fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     let mut lines = Vec::new();
@@ -173,27 +162,6 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
         lines.extend(paragraph("also: ", &rest.join("; ")));
     }
     lines
-}
-
-pub(crate) fn describe_groups(names: &[(u64, String)]) -> Option<String> {
-    let mut grouped = Vec::from_iter(names.iter().map(|(id, name)| (*id, group(name))));
-    grouped.sort_unstable();
-    let groups =
-        Vec::from_iter(servers_by_value(grouped).iter().map(|(who, it)| format!("{who} {it}")));
-    (groups.len() > 1).then(|| format!("groups: {}", groups.join(", ")))
-}
-
-pub(crate) fn servers_by_value<'a>(
-    values: impl IntoIterator<Item = (u64, &'a str)>,
-) -> Vec<(String, &'a str)> {
-    let mut groups: Vec<(Vec<u64>, &str)> = Vec::new();
-    for (id, value) in values {
-        match groups.iter_mut().find(|(_, known)| *known == value) {
-            Some((ids, _)) => ids.push(id),
-            None => groups.push((vec![id], value)),
-        }
-    }
-    groups.into_iter().map(|(ids, value)| (server_list(ids), value)).collect()
 }
 
 fn heading(period: &Stretch, end: u64) -> String {
@@ -224,6 +192,7 @@ fn legend(links: &[Link]) -> &'static str {
     if has_series { " (a … b means first a, later b)" } else { "" }
 }
 
+/// A stored field is text, so only its `…` shows that it has had several values.
 fn has_series(messages: &Messages) -> bool {
     messages.fields.iter().any(|field| field.contains(" … "))
 }
