@@ -12,6 +12,7 @@
 //! | `torture` | the torture tests and twins that must pass, and the skipped ones |
 //! | `next` | runs the tests that decide the next step |
 //! | `grep` | searches the steps of the last failure |
+//! | `update` | takes the update of a class |
 //! | `handin` | checks and packs a student's code |
 //! | `grader` | grades it |
 //!
@@ -26,6 +27,7 @@ mod next;
 mod options;
 mod progress;
 mod torture;
+mod update;
 
 use std::process::ExitCode;
 
@@ -64,6 +66,7 @@ fn run(command: Subcommands) -> Result<Exit> {
         Subcommands::Next { watch, skip } => return next::run(watch, skip),
         Subcommands::Points => progress::print_points(),
         Subcommands::Submit { part } => handin::submit(&part),
+        Subcommands::Update(options) => update::run(options),
         Subcommands::Grep(options) => return grep::run(&options),
         Subcommands::Explain(options) => crate::explain::run(&options),
         Subcommands::Play(options) => {

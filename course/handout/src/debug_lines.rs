@@ -1,6 +1,6 @@
 //! Configures the `log` facade and labstd's `print` feature, which keep debug output from changing
 //! a simulated run. Some code from earlier releases compiles only without them. An update cannot
-//! see the code of the students who pull it, so it enables them only on request.
+//! see the code of the students who take it, so it enables them only on request.
 
 use std::path::Path;
 

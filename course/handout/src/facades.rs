@@ -9,6 +9,8 @@ use toml_edit::{Array, DocumentMut, Item as TomlItem, Table, value};
 use crate::debug_lines::{LOG_CRATE, PRINT_FEATURE};
 use crate::item::Item;
 use crate::manifest;
+use crate::originals::ROOT_MANIFEST_ORIGINAL;
+use crate::own_packages::ROOT_MANIFEST;
 
 /// The folder of labstd in a workspace.
 pub(crate) const LABSTD_DIR: &str = "kit/labstd";
@@ -134,12 +136,13 @@ pub(crate) fn remove_feature(items: &mut [Item], feature: &str) -> Result<(), St
     })
 }
 
-/// Edits the dependencies in a handout's root manifest.
+/// Edits the dependencies in a handout's root manifest, and in its copy among the originals.
 pub(crate) fn edit_dependencies(
     items: &mut [Item],
     edit: impl Fn(&mut TomlItem),
 ) -> Result<(), String> {
-    for item in items.iter_mut().filter(|item| item.path == Path::new("Cargo.toml")) {
+    let paths = [ROOT_MANIFEST, ROOT_MANIFEST_ORIGINAL].map(Path::new);
+    for item in items.iter_mut().filter(|item| paths.contains(&&*item.path)) {
         let mut file = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
         edit(&mut file["workspace"]["dependencies"]);
         item.contents = file.to_string().into_bytes();

@@ -1,7 +1,7 @@
 //! Runs Git to list, hash, commit and patch files.
 
 use std::ffi::OsStr;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
@@ -37,17 +37,30 @@ pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, Strin
 where
     I: IntoIterator<Item: AsRef<OsStr>>,
 {
-    let mut command = git_command(folder, arguments);
-    let done = run_with_input(&mut command, input);
+    run_with_all_errors(folder, arguments, input).map_err(|all| {
+        let line = all.lines().find(|line| line.starts_with("error: "));
+        let line = line.or(all.lines().next()).unwrap_or_default();
+        line.trim_start_matches("error: ").trim_start_matches("fatal: ").to_owned()
+    })
+}
+
+/// Like [`run`], but an error has all lines of Git's message.
+pub(crate) fn run_with_all_errors<I: IntoIterator<Item: AsRef<OsStr>>>(
+    folder: &Path,
+    arguments: I,
+    input: &str,
+) -> Result<Vec<u8>, String> {
+    let done = run_with_input(&mut git_command(folder, arguments), input);
     let Output { status, stdout, stderr } =
         done.map_err(|error| format!("cannot run git: {error}"))?;
     if status.success() {
         return Ok(stdout);
     }
-    let stderr = String::from_utf8_lossy(&stderr);
-    let line = stderr.lines().find(|line| line.starts_with("error: ")).or(stderr.lines().next());
-    let line = line.unwrap_or("no message");
-    Err(line.trim_start_matches("error: ").trim_start_matches("fatal: ").to_owned())
+    Err(if stderr.is_empty() {
+        "no message".into()
+    } else {
+        String::from_utf8_lossy(&stderr).into()
+    })
 }
 
 /// Creates a repository, and commits all files of the folder with this message.
@@ -96,7 +109,7 @@ pub(crate) fn untracked_files(root: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(parse_paths(&run(root, ["ls-files", "-z", "--others", "--exclude-standard"], "")?))
 }
 
-fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
+pub(crate) fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
     names
         .split(|&byte| byte == 0)
         .filter(|name| !name.is_empty())
@@ -143,21 +156,39 @@ pub(crate) fn run_in_temp_repo(
     arguments: &[&str],
     input: &str,
 ) -> Result<Vec<u8>, String> {
-    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
-    let name = format!("handout-{}-{}.git", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
-    let empty = env::temp_dir().join(name);
-    fs::create_dir(&empty).map_err(|error| failed("create", &empty, &error))?;
-    let options = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
     let mut init = vec!["init", "--quiet", "--bare"];
     if sample_hash.is_some_and(|hash| hash.len() == SHA256_HEX_DIGITS) {
         init.push("--object-format=sha256");
     }
-    let output = run(&empty, init, "").and_then(|_| {
+    with_temp_folder(|empty| {
+        run(empty, init, "")?;
+        let options = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
         run(folder, options.into_iter().chain(arguments.iter().map(OsStr::new)), input)
-    });
-    // An error only leaves a small temporary folder.
-    let _ = fs::remove_dir_all(&empty);
-    output
+    })
+}
+
+/// Lends an empty folder to `work`. Other users cannot read it, because a clone stores its address.
+pub(crate) fn with_temp_folder<T>(
+    work: impl FnOnce(&Path) -> Result<T, String>,
+) -> Result<T, String> {
+    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
+    let builder = &mut fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
+    let folder = loop {
+        let name = format!("handout-{}-{}", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
+        let folder = env::temp_dir().join(name);
+        match builder.create(&folder) {
+            Ok(()) => break folder,
+            // A killed process with the same ID has left it.
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(failed("create", &folder, &error)),
+        }
+    };
+    let result = work(&folder);
+    // An error only leaves a temporary folder.
+    let _ = fs::remove_dir_all(&folder);
+    result
 }
 
 /// Returns the number of uncommitted changes.

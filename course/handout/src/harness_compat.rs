@@ -21,7 +21,7 @@ pub(crate) fn keep_old_signature(workspace: &Path, items: &mut [Item]) {
         let path = workspace.join(&item.path);
         let old = fs::read_to_string(&path).unwrap_or_default();
         let mine = fs::read_to_string(path.with_file_name("mine.rs")).unwrap_or_default();
-        // Without a call here, follow the old harness: students who pull the update may call it.
+        // Without a call here, follow the old harness: students who take the update may call it.
         let count = count_arguments(&mine).or(count_arguments(&old));
         if count.map_or(old.contains(TWO_ARG_ALIAS), |count| count == 2) {
             item.contents = new.replace(THREE_ARG_ALIAS, TWO_ARG_ALIAS).into_bytes();

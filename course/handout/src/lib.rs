@@ -36,10 +36,11 @@
 //! | `facades` | labstd and the facades of other crates |
 //! | `cluster_stores` | the binaries behind `lab cluster` |
 //! | `record` | `.handout.json` |
-//! | `update`, `readme` | `--update`, and its merge of the README |
+//! | `update` | `--update`, and `lab update` |
+//! | `root_manifest` | a student's edits of the top `Cargo.toml` |
 //! | `own_packages` | the packages that a student has added to a workspace |
 //! | `harness_compat` | a harness function whose signature differs between releases |
-//! | `originals` | unmodified copies of the README and the lab manifests |
+//! | `originals` | unmodified copies of the README and the manifests |
 //! | `class`, `hidden_tests` | an instructor's crates and hidden tests, and who gets them |
 //! | `sync` | brings a folder up to date, for `lab grade` and `handbook` |
 //! | `git` | calls Git |
@@ -69,13 +70,14 @@ pub mod originals;
 mod other_year_tests;
 mod own_packages;
 mod page_markers;
-mod readme;
 pub mod record;
+mod root_manifest;
 mod settings;
 pub mod sources;
 mod strip;
 pub mod sync;
-mod update;
+#[doc(hidden)]
+pub mod update;
 mod walkthroughs;
 mod year_names;
 
@@ -132,9 +134,12 @@ fn run(options: &Options) -> Result<(), String> {
     let Some(path) = &options.folder else {
         return printing::to_stdout(listings::test_list(chosen));
     };
+    if let Some(request) = &options.from_class {
+        return printing::to_stdout(update::from_class::run(path, request)?);
+    }
     let kit = kit()?;
     if options.update {
-        return printing::to_stdout(update::run(&kit, path, options)?);
+        return printing::to_stdout(update::from_kit::run(&kit, path, options)?);
     }
     let edition = chosen.map_or_else(|| Edition::of(course::USUAL_YEAR), Ok)?;
     let solved = edition.choose_solved(&options.with_solution)?;

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Arg, ArgAction, ArgMatches, Command, value_parser};
 
+use crate::update::from_class::Request;
+
 /// The options. [`command`] explains them.
 #[derive(Debug)]
 pub(crate) struct Options {
@@ -13,6 +15,8 @@ pub(crate) struct Options {
     pub(crate) lab: Vec<String>,
     pub(crate) with_solution: Vec<String>,
     pub(crate) update: bool,
+    /// With `--from`, the update comes from a class, and not from the kit.
+    pub(crate) from_class: Option<Request>,
     pub(crate) debug_lines: bool,
     /// Whether the handbook gets its walkthroughs, if the user has chosen.
     pub(crate) walkthroughs: Option<bool>,
@@ -24,12 +28,18 @@ impl Options {
         let mut found: ArgMatches = arguments::matches(command(), std::env::args_os(), status);
         let has_chosen = found.get_flag("walkthroughs") || found.get_flag("no-walkthroughs");
         let mut labs = |name| found.remove_many(name).into_iter().flatten().collect();
+        let take = labs("take");
         Options {
             lab: labs("lab"),
             with_solution: labs("with-solution"),
             folder: found.remove_one("DIR"),
             year: found.remove_one("year"),
             update: found.get_flag("update"),
+            from_class: found.remove_one("from").map(|address| Request {
+                address: Some(address),
+                take,
+                force: found.get_flag("force"),
+            }),
             debug_lines: found.get_flag("debug-lines"),
             walkthroughs: has_chosen.then(|| found.get_flag("walkthroughs")),
         }
@@ -69,6 +79,23 @@ fn command() -> Command {
              has written. Edited files stay as they are. With --lab and --with-solution, adds \
              these labs and solutions",
         ),
+        option("from")
+            .value_name("ADDRESS")
+            .allow_hyphen_values(true)
+            .requires("update")
+            .conflicts_with_all(KIT_OPTIONS)
+            .help(
+                "With --update, take the update of the class whose repository has this address, \
+                 as `scripts/lab update` does",
+            ),
+        labs("take")
+            .requires("from")
+            .conflicts_with_all(KIT_OPTIONS)
+            .help("With --from, replace your code of these labs with the class's solutions"),
+        switch("force").requires("from").conflicts_with_all(KIT_OPTIONS).help(
+            "With --from, accept a repository that never had your version, and let --take \
+             replace your code with a skeleton",
+        ),
         switch("debug-lines").requires("update").help(
             "With --update, let `println!` and `log` leave a run unchanged, as in a new \
              workspace. Some older code then no longer compiles: see docs/upgrading.md",
@@ -79,6 +106,10 @@ fn command() -> Command {
         ),
     ])
 }
+
+/// The options that need the kit.
+const KIT_OPTIONS: [&str; 7] =
+    ["year", "lab", "with-solution", "walkthroughs", "no-walkthroughs", "debug-lines", "list"];
 
 const ABOUT: &str = "\
 Writes a workspace in which students solve the labs. It has skeletons instead of solutions, and \

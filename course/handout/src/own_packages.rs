@@ -19,8 +19,7 @@ const MEMBER_LISTS: [&str; 2] = ["members", "default-members"];
 
 /// Returns the folders of the student's packages: the further members in the top `Cargo.toml`, and
 /// the path dependencies, which Cargo makes members too.
-pub(crate) fn find(folder: &Path, record: &Record, new: &[Item]) -> Result<Vec<String>, String> {
-    let given = given_packages(record, new)?;
+pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
     let mut root = read_manifest(folder);
     let mut pending = Vec::from_iter(given.iter().cloned());
     if let Some(members) = member_list(&mut root, "members") {
@@ -40,34 +39,37 @@ pub(crate) fn find(folder: &Path, record: &Record, new: &[Item]) -> Result<Vec<S
             }
         }
     }
-    Ok(found.difference(&given).cloned().collect())
+    found.difference(given).cloned().collect()
 }
 
 /// Returns the new top `Cargo.toml`, with these further members.
 pub(crate) fn root_manifest_with(packages: &[String], items: &[Item]) -> Result<Item, String> {
     let item = root_manifest(items);
     let mut root = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
-    for name in MEMBER_LISTS {
-        member_list(&mut root, name).expect("the kit writes both lists").extend(packages);
-    }
+    add(&mut root, packages);
     Ok(Item { contents: root.to_string().into_bytes(), ..item.clone() })
 }
 
-/// Returns the text of a workspace's top `Cargo.toml`, without the student's members.
-pub(crate) fn root_manifest_without(
-    folder: &Path,
-    record: &Record,
-    new: &[Item],
-) -> Result<String, String> {
-    let given = given_packages(record, new)?;
-    let mut root = read_manifest(folder);
+/// Adds the student's packages to the members of a top `Cargo.toml`.
+pub(crate) fn add(root: &mut DocumentMut, packages: &[String]) {
     for name in MEMBER_LISTS {
-        if let Some(list) = member_list(&mut root, name) {
+        let Some(list) = member_list(root, name) else { continue };
+        for package in packages {
+            if list.iter().all(|member| member.as_str() != Some(package)) {
+                list.push(package);
+            }
+        }
+    }
+}
+
+/// Removes the student's packages from the members of a top `Cargo.toml`.
+pub(crate) fn remove(root: &mut DocumentMut, given: &BTreeSet<String>) {
+    for name in MEMBER_LISTS {
+        if let Some(list) = member_list(root, name) {
             list.retain(|member| member.as_str().is_some_and(|it| given.contains(it)));
             list.fmt();
         }
     }
-    Ok(root.to_string())
 }
 
 pub(crate) fn root_manifest(items: &[Item]) -> &Item {
@@ -86,15 +88,15 @@ fn read_manifest(package: &Path) -> DocumentMut {
 
 /// Returns the folders of the packages that come from the kit. An interrupted update may already
 /// have written the `new` ones.
-fn given_packages(record: &Record, new: &[Item]) -> Result<BTreeSet<String>, String> {
-    let handout = record.handout()?;
-    let mut given = BTreeSet::from_iter(handout.labs.iter().map(|it| handout.edition.package(it)));
-    for file in record.kit_files().chain(new.iter().map(|item| &item.path)) {
-        if file.ends_with("Cargo.toml") {
-            given.extend(file.parent().map(links::to_slash));
-        }
-    }
-    Ok(given)
+pub(crate) fn given(record: &Record, new: &[Item]) -> BTreeSet<String> {
+    let files = record.kit_files().chain(new.iter().map(|item| &item.path));
+    &record.lab_folders() | &folders(files)
+}
+
+/// Returns the folders of the packages whose manifests are among these files.
+pub(crate) fn folders<'a>(files: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<String> {
+    let manifests = files.filter(|file| file.ends_with("Cargo.toml"));
+    manifests.filter_map(|file| file.parent().map(links::to_slash)).collect()
 }
 
 /// Returns the folder that a path in a package's manifest names, if it is inside the workspace.

@@ -13,7 +13,7 @@ use crate::item::Item;
 use crate::lab_selection::Handout;
 use crate::originals::{README, README_ORIGINAL};
 use crate::own_packages::{self, ROOT_MANIFEST};
-use crate::{checkout, git, links};
+use crate::{checkout, git, links, root_manifest};
 
 /// The name of the file.
 pub const NAME: &str = ".handout.json";
@@ -26,7 +26,7 @@ const FORMAT_VERSION: u32 = 1;
 /// The contents of the file.
 #[derive(Debug)]
 pub struct Record {
-    year: u16,
+    pub(crate) year: u16,
     labs: Vec<String>,
     solved_labs: Vec<String>,
     pub(crate) has_walkthroughs: bool,
@@ -94,12 +94,17 @@ impl Record {
         let text = fs::read(&path).map_err(|error| {
             format!("{shown} is not a workspace from scripts/handout: cannot read {NAME}: {error}")
         })?;
-        let damaged = |error| format!("{shown}/{NAME} is damaged: {error}");
-        let fields = serde_json::from_slice(&text).map_err(|error| damaged(error.to_string()))?;
+        Self::parse(&text, &format!("{shown}/{NAME}"))
+    }
+
+    /// Parses a record. An error calls it `name`.
+    pub(crate) fn parse(text: &[u8], name: &str) -> Result<Self, String> {
+        let damaged = |error| format!("{name} is damaged: {error}");
+        let fields = serde_json::from_slice(text).map_err(|error| damaged(error.to_string()))?;
         // A file without this field has the format 1.
         match parse_field::<Option<u32>>(&fields, "format").map_err(damaged)? {
             Some(format) if format > FORMAT_VERSION => Err(format!(
-                "{shown}/{NAME} has the format {format}, but this version of the kit reads only \
+                "{name} has the format {format}, but this version of the kit reads only \
                  {FORMAT_VERSION}: use a newer version"
             )),
             _ => Ok(Record {
@@ -131,6 +136,28 @@ impl Record {
         let edition = Edition::of(self.year)?;
         let solved = edition.choose_solved(&self.solved_labs)?;
         Ok(Handout { edition, labs: edition.choose(&self.labs)?, solved })
+    }
+
+    /// Returns the folders of the labs. Unlike [`Self::handout`], it accepts the record of a later
+    /// release, which may have new labs.
+    pub(crate) fn lab_folders(&self) -> BTreeSet<String> {
+        self.labs.iter().map(|package| self.folder_of(package)).collect()
+    }
+
+    /// Returns whether the lab in this folder comes with a solution.
+    pub(crate) fn is_solved(&self, folder: &str) -> bool {
+        self.solved_labs.iter().any(|package| self.folder_of(package) == folder)
+    }
+
+    /// Returns a lab's name in this year, such as `shardmaster` for `shardctrler` in 2020.
+    fn folder_of(&self, package: &str) -> String {
+        let edition = Edition::until(self.year);
+        edition.lab_in(package).map_or(package.to_owned(), |lab| edition.package(lab))
+    }
+
+    /// Returns the hash that a file had when it was handed out.
+    pub(crate) fn hash_of(&self, path: &Path) -> Option<&String> {
+        self.kit_hashes.get(path).or(self.skeleton_hashes.get(path))
     }
 
     /// Returns the files that belong to the kit.
@@ -167,11 +194,20 @@ impl Record {
 
     /// Returns the student's files that are still as they were handed out.
     pub(crate) fn unedited_files(&self, folder: &Path) -> Result<BTreeSet<PathBuf>, String> {
+        self.unedited_among(folder, self.skeletons())
+    }
+
+    /// Returns those of these files that are still as they were handed out.
+    pub(crate) fn unedited_among<'a>(
+        &self,
+        folder: &Path,
+        paths: impl Iterator<Item = &'a PathBuf>,
+    ) -> Result<BTreeSet<PathBuf>, String> {
         let is_file =
             |path: &&PathBuf| folder.join(path).symlink_metadata().is_ok_and(|it| it.is_file());
-        let found =
-            hash_files(folder, Some(self), self.skeletons().filter(is_file).cloned().collect())?;
-        let same = found.into_iter().filter(|(path, hash)| self.skeleton_hashes[path] == *hash);
+        let recorded = paths.filter(|path| self.hash_of(path).is_some());
+        let found = hash_files(folder, Some(self), recorded.filter(is_file).cloned().collect())?;
+        let same = found.into_iter().filter(|(path, hash)| self.hash_of(path) == Some(hash));
         Ok(same.map(|(path, _)| path).collect())
     }
 
@@ -208,16 +244,10 @@ impl Record {
             if hash == *original
                 || path == Path::new(README)
                 || item.is_some_and(|item| item.matches_disk(folder))
+                || path == Path::new(ROOT_MANIFEST)
+                    && root_manifest::is_unedited(folder, self, new)?
             {
                 continue;
-            }
-            if path == Path::new(ROOT_MANIFEST) {
-                let text = own_packages::root_manifest_without(folder, self, new)?;
-                if item.is_some_and(|item| item.contents == text.as_bytes())
-                    || git::has_hash(folder, text.as_bytes(), original)?
-                {
-                    continue;
-                }
             }
             changed.push(path);
         }

@@ -86,7 +86,7 @@ fn report_and_exit(
 
 fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
     if error.kind() != ErrorKind::InvalidUtf8 {
-        return one_line(error);
+        return without_credentials(&one_line(error));
     }
     // Some arguments that are not UTF-8 may be valid paths. clap does not say
     // which argument it rejects, so list all arguments that are not UTF-8.
@@ -94,6 +94,23 @@ fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
     let suspects = suspects.map(|argument| printing::escaped_name(argument));
     let suspects = suspects.collect::<Vec<_>>().join(" or ");
     format!("the argument {suspects} is not UTF-8: names and numbers must be UTF-8")
+}
+
+/// Hides the parts of each URL in a message that may hold a token. For example,
+/// `https://me:token@host/labs?key=token` becomes `https://***@host/labs?***`.
+#[doc(hidden)]
+pub fn without_credentials(message: &str) -> String {
+    let mut words = Vec::new();
+    for word in message.split(' ') {
+        let Some((scheme, rest)) = word.split_once("://") else {
+            words.push(word.to_owned());
+            continue;
+        };
+        let (login, rest) = rest.rsplit_once('@').map_or(("", rest), |(_, rest)| ("***@", rest));
+        let (path, query) = rest.split_once('?').map_or((rest, ""), |(path, _)| (path, "?***"));
+        words.push(format!("{scheme}://{login}{path}{query}"));
+    }
+    words.join(" ")
 }
 
 /// Shortens clap's error message to one line. The line also contains clap's tip

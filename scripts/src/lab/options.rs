@@ -53,6 +53,8 @@ pub(super) enum Subcommands {
         /// A part or a lab, such as 2A or raft.
         part: String,
     },
+    /// Take your class's new tests, tools and labs. Each lab that you have begun keeps your code.
+    Update(super::update::Options),
     /// Check that the grader works on this machine, with the solutions of this repository.
     Check {
         #[command(flatten)]

@@ -7,6 +7,7 @@ mod invalid_input;
 mod overwrite_guard;
 mod progress;
 mod releases;
+mod update;
 mod web;
 
 use std::process::{Command, Output};

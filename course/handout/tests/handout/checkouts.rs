@@ -51,5 +51,7 @@ fn a_workspace_with_crlf_takes_an_update() {
     workspace.git("rm --quiet .gitattributes");
     copy_with_crlf(&workspace.root(), &workspace.root());
     assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
-    assert!(!workspace.read("scripts/lab").contains('\r'));
+    for script in ["scripts/lab", "scripts/launch.sh"] {
+        assert!(!workspace.read(script).contains('\r'), "{script}");
+    }
 }

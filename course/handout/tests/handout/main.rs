@@ -3,10 +3,10 @@
 mod chapters;
 mod checkouts;
 mod ci_config;
+mod class_update;
 mod doc_commands;
 mod doc_tables;
 mod facades;
-mod git_pull;
 mod invalid_input;
 mod lints;
 mod settings;

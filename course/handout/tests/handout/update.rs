@@ -1,13 +1,14 @@
 //! Checks that `handout --update` refreshes a workspace without losing the student's work.
 
 use std::fs::File;
+use std::path::Path;
 use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 
 use handout::record::Record;
 use serde_json::{Map, Value};
 
-use crate::support::{Workspace, handout_output, run_handout};
+use crate::support::{Workspace, handout_output, repo_root, run_handout};
 
 /// Changes a file and its recorded hash, as if it came from an older kit.
 pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
@@ -15,11 +16,11 @@ pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
 }
 
 fn set_old_text(workspace: &Workspace, name: &str, text: &str) {
-    let hash = |workspace: &Workspace| workspace.git(&format!("hash-object {name}"));
-    let new = hash(workspace);
     workspace.write(name, text);
-    let record = workspace.read(".handout.json").replace(new.trim(), hash(workspace).trim());
-    workspace.write(".handout.json", &record);
+    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    let table = if record["kit"].get(name).is_some() { "kit" } else { "skeletons" };
+    record[table][name] = workspace.git(&format!("hash-object {name}")).trim().into();
+    workspace.write(".handout.json", &format!("{record:#}"));
 }
 
 #[test]
@@ -198,9 +199,67 @@ fn only_unedited_labs_get_fixes() {
 #[test]
 fn a_solution_with_other_files_than_its_skeleton_gets_fixes() {
     let workspace = Workspace::new("--lab kvraft");
-    workspace.update("--with-solution kvraft");
+    let notice = "The released solution of kvraft has changed";
+    assert!(!workspace.update("--with-solution kvraft").contains(notice));
     make_outdated(&workspace, "kvraft/src/server.rs");
-    assert!(workspace.update("").contains("New from the kit: kvraft/src/server.rs\n"));
+    let text = workspace.update("");
+    assert!(text.contains("New from the kit: kvraft/src/server.rs\n"), "{text}");
+    assert!(text.contains(notice) && !text.contains("ADDRESS"), "{text}");
+}
+
+#[test]
+fn an_update_undoes_what_tools_did_to_the_top_manifest() {
+    let workspace = Workspace::new("--lab raft");
+    let newest = workspace.read("Cargo.toml");
+    let older = newest.replace("opt-level = 2", "opt-level = 3");
+    // An older workspace has the original only in its history.
+    for is_committed in [true, false] {
+        set_old_text(&workspace, "Cargo.toml", &older);
+        let copy = "kit/originals/workspace.toml";
+        if is_committed {
+            workspace.git(&format!("rm --quiet {copy}"));
+            workspace.git("-c user.name=labs -c user.email=l@x commit --no-gpg-sign -am Older");
+        } else {
+            std::fs::remove_dir_all(workspace.root().join(".git")).unwrap();
+            workspace.git("init");
+            set_old_text(&workspace, copy, &older);
+        }
+        let mut cargo = Command::new(env!("CARGO"));
+        cargo.args(["remove", "--offline", "--quiet", "-p", "raft", "lazy_static"]);
+        assert!(cargo.current_dir(workspace.root()).status().unwrap().success());
+        let pruned = workspace.read("Cargo.toml");
+        assert!(
+            !pruned.contains("\nlazy-static = ") && !pruned.contains("\nwinnow = "),
+            "{pruned}"
+        );
+
+        for edited in [
+            pruned.replace("# The usual", "# My note.\n# The usual"),
+            pruned.replace("libc = \"0.2\"", "libc = \"0.1\""),
+            pruned.replace("lto = \"off\"\n", ""),
+        ] {
+            workspace.write("Cargo.toml", &edited);
+            let changed = Record::read(&workspace.root()).unwrap().changed(&workspace.root(), &[]);
+            assert_eq!(changed.unwrap(), [Path::new("Cargo.toml")]);
+        }
+        let formatted = pruned.replace(" = ", "  = ").replace("\"]", "\",\n]") + "\n";
+        workspace.write("Cargo.toml", &formatted.replace('\n', " \r\n"));
+        workspace.update("");
+        assert_eq!(workspace.read("Cargo.toml"), newest);
+    }
+}
+
+#[test]
+fn the_update_that_brings_lab_update_prints_the_message_for_students() {
+    let workspace = Workspace::new("--lab raft");
+    let record = workspace.read(".handout.json").replace("scripts/src/lab/update.rs", "gone");
+    workspace.write(".handout.json", &record);
+    let text = workspace.update("");
+    let (_, message) = text.split_once("in place of ADDRESS:\n\n").unwrap();
+    let page = std::fs::read_to_string(repo_root().join("docs/upgrading.md")).unwrap();
+    assert!(page.contains(&format!("```text\n{}```", message.replace("    ", ""))), "{text}");
+    let command = message.lines().find(|line| line.contains("cargo run")).unwrap();
+    assert!(workspace.read("book/src/updates.md").contains(command.trim()));
 }
 
 #[test]

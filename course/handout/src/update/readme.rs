@@ -1,12 +1,11 @@
 //! Merges an instructor's edits of a workspace's README into the updated README.
 
 use std::path::Path;
-use std::{env, fs, process};
 
 use crate::item::Item;
 use crate::originals::{README, README_ORIGINAL};
 use crate::record::Record;
-use crate::{checkout, failed, git};
+use crate::{checkout, git};
 
 pub(crate) struct MergedReadme {
     pub(crate) item: Item,
@@ -33,19 +32,20 @@ pub(crate) fn merge(folder: &Path, old: &Record, new: &[Item]) -> Result<MergedR
         "{README} keeps your edits, but lacks some of the new text: see {README_ORIGINAL}\n"
     );
     let Ok(base) = base else { return readme(own, note) };
-    let scratch = env::temp_dir().join(format!("handout-{}-merge", process::id()));
-    fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;
-    let merge = |options: &[&str]| {
+    git::with_temp_folder(|scratch| {
         for (name, text) in [("own", &own), ("base", &base), ("new", &new.contents)] {
             checkout::write(&scratch.join(name), text, false)?;
         }
-        git::run(&scratch, [&["merge-file", "-p"], options, &["own", "base", "new"]].concat(), "")
-    };
-    let merged = match merge(&[]) {
-        Ok(text) => readme(text, String::new()),
-        Err(_) => merge(&["--ours"]).and_then(|text| readme(text, note)),
-    };
-    // An error only leaves a small temporary folder.
-    let _ = fs::remove_dir_all(&scratch);
-    merged
+        let merge = |options: &[&str]| {
+            git::run(
+                scratch,
+                [&["merge-file", "-p"], options, &["own", "base", "new"]].concat(),
+                "",
+            )
+        };
+        match merge(&[]) {
+            Ok(text) => readme(text, String::new()),
+            Err(_) => merge(&["--ours"]).and_then(|text| readme(text, note)),
+        }
+    })
 }

@@ -1,0 +1,123 @@
+//! Saves files, and then replaces or removes them.
+//!
+//! Every file is saved, whether or not it seems edited. So a wrong decision about a file cannot
+//! lose a student's work.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::STATE_DIR;
+use crate::item::Item;
+use crate::{checkout, failed, links, record};
+
+/// A file to write or remove.
+pub(super) struct Change {
+    pub(super) path: PathBuf,
+    /// The contents on which the decision rests.
+    pub(super) old: Option<Vec<u8>>,
+    pub(super) new: Option<Item>,
+}
+
+/// Returns the exact contents of a file, or `None` if there is no file at this path.
+pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, String> {
+    if !path.is_file() {
+        return Ok(None);
+    }
+    fs::read(path).map(Some).map_err(|error| failed("read", path, &error))
+}
+
+/// Returns an error if a change would go through a link, or needs the place of something else.
+pub(super) fn check_paths(workspace: &Path, changes: &[Change]) -> Result<(), String> {
+    let removals = changes.iter().filter(|change| change.new.is_none());
+    let removed = BTreeSet::from_iter(removals.map(|change| workspace.join(&change.path)));
+    let ignore_file = ignore_file();
+    for file in changes.iter().map(|change| &change.path).chain([&ignore_file]) {
+        for path in file.ancestors().filter(|path| !path.as_os_str().is_empty()) {
+            let full = workspace.join(path);
+            let Ok(found) = full.symlink_metadata() else { continue };
+            let fits = if path == file { found.is_file() } else { found.is_dir() };
+            if found.is_symlink() {
+                let name = printing::escaped_name(path);
+                return Err(format!(
+                    "{name} is a link, and an update does not write through links: replace it \
+                     with a copy, and run this again"
+                ));
+            } else if !fits && !disappears(&full, &removed) {
+                return Err(in_the_way(path));
+            }
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn in_the_way(path: &Path) -> String {
+    let name = links::to_slash(path);
+    format!("your {name} is in the way of the update: rename it, and run this again")
+}
+
+/// Returns whether a path is free after these files are removed, with the folders that they empty.
+fn disappears(path: &Path, removed: &BTreeSet<PathBuf>) -> bool {
+    let Ok(entries) = fs::read_dir(path) else { return removed.contains(path) };
+    let entries = Vec::from_iter(entries.flatten().map(|entry| entry.path()));
+    !entries.is_empty() && entries.iter().all(|it| !it.is_symlink() && disappears(it, removed))
+}
+
+fn ignore_file() -> PathBuf {
+    Path::new(STATE_DIR).join(".gitignore")
+}
+
+/// Creates the update's own folder. It ignores itself, so it needs no line in the student's files.
+pub(super) fn create_state_dir(workspace: &Path) -> Result<(), String> {
+    checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n", false)
+}
+
+/// Copies the files that will change into a new folder, and returns it if there are any.
+pub(super) fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBuf>, String> {
+    if changes.iter().all(|change| change.old.is_none()) {
+        return Ok(None);
+    }
+    let mut names = (1_u32..).map(|number| Path::new(STATE_DIR).join(number.to_string()));
+    let name = names.find(|name| workspace.join(name).symlink_metadata().is_err());
+    let name = name.expect("a folder has fewer entries");
+    let folder = workspace.join(&name);
+    fs::create_dir(&folder).map_err(|error| failed("create", &folder, &error))?;
+    for Change { path, old, .. } in changes {
+        if let Some(old) = old {
+            checkout::write(&folder.join(path), old, checkout::is_script(old))?;
+        }
+    }
+    Ok(Some(name))
+}
+
+/// Makes the changes. Removals come first, because a new folder may need the path of an old file.
+pub(super) fn apply(workspace: &Path, changes: &mut [Change]) -> Result<(), String> {
+    changes.sort_by_key(|change| (change.path == Path::new(record::NAME), change.new.is_some()));
+    for Change { path, old, new } in changes {
+        // An editor may have saved the file after it was copied.
+        if read(&workspace.join(&path))? != *old {
+            return Err(format!("{} has changed meanwhile", links::to_slash(path)));
+        }
+        match new {
+            Some(item) => item.write(workspace)?,
+            None => checkout::remove_and_prune(workspace, path)?,
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_an_editor_saves_meanwhile_stays() {
+        let workspace = tempfile::tempdir().unwrap();
+        let file = workspace.path().join("raft.rs");
+        fs::write(&file, "mine").unwrap();
+        let change = Change { path: "raft.rs".into(), old: Some("skeleton".into()), new: None };
+        let error = apply(workspace.path(), &mut [change]).unwrap_err();
+        assert_eq!(error, "raft.rs has changed meanwhile");
+        assert_eq!(fs::read_to_string(file).unwrap(), "mine");
+    }
+}

@@ -1,0 +1,154 @@
+//! Takes the update of a class: `lab update`, and `handout --update --from`.
+//!
+//! This update copies whole files, and never writes to the student's `.git`. A merge would mix the
+//! class's code into a begun lab, and a later rebase would undo any repair of that.
+
+use std::path::Path;
+
+use super::address::Address;
+use super::history::History;
+use super::rules::{self, Note, Plan};
+use super::{changes, list};
+use crate::record::{self, Record};
+use crate::{checkout, failed, git};
+
+/// What the student asks for.
+#[derive(Debug)]
+pub struct Request {
+    /// The class's repository, or `None` for that of the last update.
+    pub address: Option<String>,
+    /// The labs whose code the class's replaces.
+    pub take: Vec<String>,
+    /// Whether to accept an unknown history, and a lab in `take` that has no solution.
+    pub force: bool,
+}
+
+/// Updates a workspace, and returns the text for the user.
+///
+/// # Errors
+///
+/// For bad input, which changes no file, or if a file cannot be written.
+pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
+    let record = Record::read(workspace)?;
+    let workspace =
+        &dunce::canonicalize(workspace).map_err(|error| failed("read", workspace, &error))?;
+    let given = request.address.as_deref().map(str::trim).filter(|text| !text.is_empty());
+    let address = match given {
+        Some(text) => Address::new(text),
+        None => Address::remembered(workspace)?,
+    };
+    if address.is_workspace(workspace) {
+        return Err("this address is your own workspace: name your class's repository".to_owned());
+    }
+    let is_origin = given.is_some() && address.is_origin(workspace);
+    if is_origin {
+        printing::to_stderr(printing::wrap(ORIGIN_WARNING, printing::columns()));
+    }
+    let result = update(workspace, &record, &address, is_origin, request);
+    result.map_err(|error| address.hide_token(&error))
+}
+
+fn update(
+    workspace: &Path,
+    record: &Record,
+    address: &Address,
+    is_origin: bool,
+    request: &Request,
+) -> Result<String, String> {
+    check_conflicts(workspace)?;
+    let class = History::fetch(address, &checkout::read(&workspace.join(record::NAME))?)?;
+    // A shell completes the name of a lab with a slash.
+    let take = Vec::from_iter(request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\'])));
+    check_class(record, &class, &take, request.force)?;
+    let mut plan = rules::plan(workspace, record, &class, &take)?;
+
+    changes::create_state_dir(workspace)?;
+    if !is_origin {
+        address.remember(workspace)?;
+    }
+    let saved = changes::save(workspace, &plan.changes)?;
+    let saved = saved.map(|folder| format!(" The earlier files are in {}.", list([folder])));
+    let saved = saved.unwrap_or_default();
+    changes::apply(workspace, &mut plan.changes)
+        .map_err(|error| format!("{error}. The update is incomplete: run it again.{saved}"))?;
+
+    let summary = match plan.changes.len() {
+        0 if is_origin => "Your `origin` has nothing new.".to_owned(),
+        0 => "Up to date.".to_owned(),
+        1 => format!("Updated 1 file: commit it.{saved}"),
+        count => format!("Updated {count} files: commit them.{saved}"),
+    };
+    Ok(printing::wrap(&(describe_notes(&plan, &class.record) + &summary), printing::columns()))
+}
+
+const ORIGIN_WARNING: &str = "\
+warning: this address is your `origin`, so it may be your own copy, which never gets the class's \
+updates. It is not remembered. If it is the class's repository, run `git remote remove origin`, and \
+name the address once more.";
+
+/// A file with conflict markers would count as edited, and stay.
+fn check_conflicts(workspace: &Path) -> Result<(), String> {
+    if !workspace.join(".git").exists() {
+        return Ok(());
+    }
+    let unmerged = git::run(workspace, ["ls-files", "--unmerged"], "")
+        .map_err(|error| format!("cannot ask Git for unresolved conflicts: {error}"))?;
+    match String::from_utf8_lossy(&unmerged).lines().find_map(|line| line.split_once('\t')) {
+        Some((_, file)) => Err(format!(
+            "{file} has an unresolved conflict: first resolve those that `git status` lists"
+        )),
+        None => Ok(()),
+    }
+}
+
+fn check_class(own: &Record, class: &History, take: &[&str], force: bool) -> Result<(), String> {
+    if class.record.year != own.year {
+        return Err(format!(
+            "this repository has the labs of {}, but your workspace has those of {}",
+            class.record.year, own.year
+        ));
+    }
+    if class.changed.is_none() && !force {
+        return Err("this repository never had your version of the workspace, so it is older or \
+                    belongs to a different class: add --force if your instructor confirms the address"
+            .to_owned());
+    }
+    let labs = class.record.lab_folders();
+    for &lab in take {
+        if !labs.contains(lab) {
+            return Err(format!("the class has no lab `{lab}`: choose from {}", list(labs)));
+        } else if !class.record.is_solved(lab) && !force {
+            return Err(format!(
+                "the class has not released a solution of {lab}: --take would replace your code \
+                 with the skeleton, and does so only with --force"
+            ));
+        }
+    }
+    Ok(())
+}
+
+fn describe_notes(plan: &Plan, class: &Record) -> String {
+    let mut text = String::new();
+    for (note, paths) in &plan.notes {
+        let files = list(paths);
+        text += &match note {
+            Note::LabTaken(lab) if class.is_solved(lab) => {
+                format!("{lab}: now has the class's solution.\n")
+            }
+            Note::LabTaken(lab) => format!("{lab}: now has the class's skeleton.\n"),
+            Note::LabKept(lab) if class.is_solved(lab) => format!(
+                "{lab}: kept your code. To replace it with the class's solution, run\n  \
+                 scripts/lab update --take {lab}\n"
+            ),
+            Note::LabKept(lab) => {
+                format!("{lab}: kept your code, without the class's changes of {files}\n")
+            }
+            Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),
+            Note::EditsReplaced => format!("Replaced your edits of provided files: {files}\n"),
+            Note::SettingsReplaced => {
+                format!("{files}: replaced your edits, except for new members and dependencies.\n")
+            }
+        };
+    }
+    text
+}

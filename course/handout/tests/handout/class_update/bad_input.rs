@@ -1,0 +1,116 @@
+//! Checks that bad input gets one error that names its cause, and changes no file.
+
+use std::fs;
+
+use super::fixture::{Folder, class_and_student};
+use super::{RAFT, TEST};
+
+#[test]
+fn a_wrong_repository_or_lab_is_refused() {
+    let (top, class, student) = class_and_student();
+    student.refuses("../typo", "typo' does not exist");
+    student.refuses("../class --take paxos", "no lab `paxos`: choose from kvraft, raft");
+    let other = Folder(top.path().join("other"));
+    other.write("notes", "");
+    other.git("init");
+    student.refuses("../other", "not the repository of a class");
+    other.commit();
+    student.refuses("../other --force", "not the repository of a class");
+    class.publish(2024, &[]);
+    student.refuses("../class --force", "labs of 2024, but your workspace has those of 2023");
+    class.write(".handout.json", "<<<<<<<");
+    class.commit();
+    student.refuses("../class", "the class's .handout.json is damaged");
+    class.remove("Cargo.toml");
+    class.publish(2023, &[]);
+    student.refuses("../class", "not the repository of a class");
+}
+
+#[test]
+fn unresolved_conflicts_are_refused() {
+    let (_top, class, _) = class_and_student();
+    let student = class.clone_as("clone");
+    for (folder, text) in [(&class, "new"), (&student, "mine")] {
+        folder.write(RAFT, text);
+        folder.commit();
+    }
+    assert!(!student.try_git("pull --no-rebase").status.success());
+    student.git("remote remove origin");
+    student.refuses("../class", "raft/src/raft.rs has an unresolved conflict");
+}
+
+#[test]
+fn a_file_in_the_way_is_refused() {
+    let (_top, class, student) = class_and_student();
+    class.remove("staff/notes");
+    for name in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "staff/notes/2", "staff/plan"] {
+        class.write(name, "");
+    }
+    class.publish(2023, &[]);
+    for (own, obstacle) in [
+        (".lab-update", ".lab-update"),
+        ("shardkv", "shardkv"),
+        ("shardkv/src/lib.rs", "shardkv"),
+        ("raft/tests/raft/new.rs", "raft/tests/raft/new.rs"),
+        ("staff/notes", "staff/notes"),
+        ("staff/plan/mine", "staff/plan"),
+    ] {
+        student.write(own, "mine");
+        student.refuses("../class", &format!("your {obstacle} is in the way"));
+        student.remove(own);
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn nothing_is_written_through_a_link() {
+    use std::os::unix::fs::symlink;
+
+    let (top, class, student) = class_and_student();
+    class.write(TEST, "new");
+    class.commit();
+    let outside = top.path().join("outside");
+    fs::create_dir(student.0.join(".lab-update")).unwrap();
+    for name in [TEST, "raft/tests", "raft", ".lab-update"] {
+        let link = student.0.join(name);
+        fs::rename(&link, &outside).unwrap();
+        symlink(&outside, &link).unwrap();
+        student.refuses("../class", &format!("error: {name} is a link"));
+        student.remove(name);
+        fs::rename(&outside, &link).unwrap();
+    }
+    fs::write(&outside, "mine").unwrap();
+    symlink(&outside, student.0.join("raft/tests/raft/.election.rs.unfinished")).unwrap();
+    student.update("../class");
+    assert_eq!(fs::read_to_string(outside).unwrap(), "mine");
+}
+
+#[test]
+fn an_address_is_never_an_option() {
+    let (_top, class, student) = class_and_student();
+    // The colon keeps this address from becoming an absolute path.
+    student.refuses("--upload-pack=:", "strange hostname '--upload-pack=' blocked");
+    class.git("clone --bare . ../student/-class");
+    assert_eq!(student.update("-class"), "Up to date.");
+}
+
+#[test]
+fn no_message_or_tracked_file_has_the_token() {
+    let (_top, class, student) = class_and_student();
+    for (arguments, cause) in [
+        ("file:///no/class?key=s3cret", "does not appear to be a git repository"),
+        ("s3cret@no/class", "does not exist"),
+        ("../class file://me:s3cret@/class", "unexpected argument"),
+        ("../class --take file://s3cret@/class", "has no lab"),
+    ] {
+        let text = student.refuses(arguments, cause);
+        assert!(!text.contains("s3cret"), "{text}");
+    }
+    class.write(TEST, "new");
+    class.commit();
+    student.git("init");
+    let text = student.update(&format!("file://me:s3cret@{}", class.0.display()));
+    student.git("add --all");
+    assert!(!text.contains("s3cret") && student.read(".lab-update/address").contains("s3cret"));
+    assert_eq!(student.try_git("grep --cached s3cret").status.code(), Some(1));
+}
