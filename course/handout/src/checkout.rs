@@ -20,6 +20,10 @@ pub(crate) fn with_lf(bytes: &[u8]) -> Vec<u8> {
     }
 }
 
+pub(crate) fn without_whitespace(text: &[u8]) -> Vec<u8> {
+    text.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect()
+}
+
 /// Reads a text file in any supported encoding, and converts line endings to LF.
 pub(crate) fn read_text(path: &Path) -> Result<String, String> {
     let text = reading::read_to_string(path).map_err(|error| failed("read", path, &error))?;

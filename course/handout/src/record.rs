@@ -233,23 +233,27 @@ impl Record {
         Ok(())
     }
 
-    /// Returns the kit's files that were modified, except the README. Files that an interrupted
-    /// update has already replaced count as unchanged, so that the user can retry.
+    /// Returns the kit's files that were modified in more than their whitespace, except the README.
+    /// Files that an interrupted update has already replaced count as unchanged, so that the user
+    /// can retry.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
         let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
         let mut changed = Vec::new();
         for (path, hash) in hash_files(folder, Some(self), present.collect())? {
             let original = &self.kit_hashes[&path];
-            let item = new.iter().find(|item| item.path == path);
-            if hash == *original
-                || path == Path::new(README)
-                || item.is_some_and(|item| item.matches_disk(folder))
-                || path == Path::new(ROOT_MANIFEST)
-                    && root_manifest::is_unedited(folder, self, new)?
-            {
+            if hash == *original || path == Path::new(README) {
                 continue;
             }
-            changed.push(path);
+            let own = checkout::without_whitespace(&checkout::read(&folder.join(&path))?);
+            let is_same = |text: &[u8]| checkout::without_whitespace(text) == own;
+            let is_unedited = new.iter().any(|item| item.path == path && is_same(&item.contents))
+                || git::run(folder, ["cat-file", "blob", original], "")
+                    .is_ok_and(|it| is_same(&it))
+                || path == Path::new(ROOT_MANIFEST)
+                    && root_manifest::is_unedited(folder, self, new)?;
+            if !is_unedited {
+                changed.push(path);
+            }
         }
         Ok(changed)
     }

@@ -80,15 +80,16 @@ fn without_scheme(address: &str) -> &str {
 /// Returns what the addresses of one repository have in common. For example, that is
 /// `host/me/labs` for both `git@host:me/labs.git` and `https://host/Me/labs/`.
 fn repository(address: &str, workspace: &Path) -> PathBuf {
-    let address = without_scheme(address);
+    let path = address.trim_start_matches("file://");
     for suffix in ["", ".git"] {
-        if let Ok(mut folder) = dunce::canonicalize(workspace.join(address.to_owned() + suffix)) {
+        if let Ok(mut folder) = dunce::canonicalize(workspace.join(format!("{path}{suffix}"))) {
             if folder.ends_with(".git") {
                 folder.pop();
             }
             return folder;
         }
     }
+    let address = without_scheme(address);
     let address = address.rsplit_once('@').map_or(address, |(_, rest)| rest).to_lowercase();
     let mut names = Vec::from_iter(address.split([':', '/']));
     if names.get(1).is_some_and(|port| port.parse::<u16>().is_ok()) {

@@ -29,6 +29,7 @@ pub struct Request {
 ///
 /// For bad input, which changes no file, or if a file cannot be written.
 pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
+    check_conflicts(workspace)?;
     let record = Record::read(workspace)?;
     let workspace =
         &dunce::canonicalize(workspace).map_err(|error| failed("read", workspace, &error))?;
@@ -55,7 +56,6 @@ fn update(
     is_origin: bool,
     request: &Request,
 ) -> Result<String, String> {
-    check_conflicts(workspace)?;
     let class = History::fetch(address, &checkout::read(&workspace.join(record::NAME))?)?;
     // A shell completes the name of a lab with a slash.
     let take = Vec::from_iter(request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\'])));
@@ -143,6 +143,7 @@ fn describe_notes(plan: &Plan, class: &Record) -> String {
             Note::LabKept(lab) => {
                 format!("{lab}: kept your code, without the class's changes of {files}\n")
             }
+            Note::LinesAdded => format!("Added the class's missing lines to {files}\n"),
             Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),
             Note::EditsReplaced => format!("Replaced your edits of provided files: {files}\n"),
             Note::SettingsReplaced => {

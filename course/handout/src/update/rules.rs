@@ -33,6 +33,8 @@ pub(super) enum Note {
     LabTaken(String),
     /// This lab keeps the student's code, although the class's has changed.
     LabKept(String),
+    /// An edited file gets the dependencies or aliases that it lacks.
+    LinesAdded,
     /// An edited file stays, although the class's has changed.
     EditsKept,
     /// A provided file loses its edits.
@@ -181,6 +183,7 @@ impl<'a> Comparison<'a> {
                 let Some(text) = settings::with_missing_lines(old, &latest.contents) else {
                     return Ok(());
                 };
+                add_note(Note::LinesAdded);
                 Some(Item { contents: text.into(), ..latest.clone() })
             }
             (Action::MergeRootManifest, _, Some(latest)) => {

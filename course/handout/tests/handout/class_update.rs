@@ -56,7 +56,7 @@ fn any_edit_of_its_code_keeps_a_whole_lab() {
         assert!(student.read("raft/Cargo.toml").contains("libc.workspace = true"));
         assert_eq!(student.read("kvraft/src/server.rs"), "new");
         let note = "raft: kept your code, without the class's changes of raft/src/new.rs, \
-                    raft/src/raft.rs Updated";
+                    raft/src/raft.rs ";
         assert!(text.contains(note) && !text.contains("--take"), "{text}");
     }
 }
@@ -79,6 +79,7 @@ fn of_the_other_edited_files_only_provided_ones_are_replaced() {
     assert_eq!(student.differences(&class), format!(".cargo/config.toml {kept} staff/own"));
     assert!(kept.split(' ').all(|name| student.read(name) == "mine"));
     assert_eq!(student.read(".cargo/config.toml"), "[alias]\nlab = 'mine'\nmore = 'new'\n");
+    assert!(text.contains("Added the class's missing lines to .cargo/config.toml"), "{text}");
     assert!(text.contains("class's changes: .github/ci.yml, README.md, raft/tests"), "{text}");
     assert!(text.contains(&format!("provided files: raft/src/bin/tool.rs, {TEST}")), "{text}");
 }
@@ -201,7 +202,8 @@ fn a_rewritten_history_needs_force() {
     let (_top, class, student) = class_and_student();
     class.remove("raft/tests/raft/old.rs");
     class.write(RAFT, "new");
-    class.write("kvraft/src/server.rs", "new");
+    class.write("Cargo.lock", "new");
+    class.git("rm -r kvraft");
     class.publish(2023, &[]);
     fs::remove_dir_all(class.0.join(".git")).unwrap();
     class.git("init --object-format=sha256");
@@ -209,7 +211,9 @@ fn a_rewritten_history_needs_force() {
     student.write("raft/src/lib.rs", "mine");
     student.refuses("../class", "never had your version");
     assert!(student.update("../class --force").contains("changes of raft/src/raft.rs"));
-    assert_eq!(student.differences(&class), "raft/src/lib.rs raft/src/raft.rs");
+    // A lab that this history never had stays whole.
+    let kvraft = "kvraft/Cargo.toml kvraft/src/client.rs kvraft/src/server.rs";
+    assert_eq!(student.differences(&class), format!("{kvraft} raft/src/lib.rs {RAFT}"));
 }
 
 /// A process that exceeds its limit of file sizes gets a fatal signal. Each larger limit lets the

@@ -30,6 +30,9 @@ fn an_update_keeps_the_files_of_the_student() {
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     workspace.write("raft/src/log.rs", "// my own file\n");
     make_outdated(&workspace, "kit/tester/src/lib.rs");
+    // An editor's changes of whitespace are no edits.
+    workspace.git("add kit/tester/src/lib.rs");
+    workspace.write("kit/tester/src/lib.rs", "\tan older text");
     assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), newest);
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");

@@ -1,7 +1,5 @@
 //! Checks that bad input gets one error that names its cause, and changes no file.
 
-use std::fs;
-
 use super::fixture::{Folder, class_and_student};
 use super::{RAFT, TEST};
 
@@ -10,6 +8,8 @@ fn a_wrong_repository_or_lab_is_refused() {
     let (top, class, student) = class_and_student();
     student.refuses("../typo", "typo' does not exist");
     student.refuses("../class --take paxos", "no lab `paxos`: choose from kvraft, raft");
+    student.write("Cargo.toml", "[workspace\n");
+    student.refuses("../class", "Cargo.toml:1: ");
     let other = Folder(top.path().join("other"));
     other.write("notes", "");
     other.git("init");
@@ -35,7 +35,6 @@ fn unresolved_conflicts_are_refused() {
         folder.commit();
     }
     assert!(!student.try_git("pull --no-rebase").status.success());
-    student.git("remote remove origin");
     student.refuses("../class", "raft/src/raft.rs has an unresolved conflict");
 }
 
@@ -64,6 +63,7 @@ fn a_file_in_the_way_is_refused() {
 #[cfg(unix)]
 #[test]
 fn nothing_is_written_through_a_link() {
+    use std::fs;
     use std::os::unix::fs::symlink;
 
     let (top, class, student) = class_and_student();

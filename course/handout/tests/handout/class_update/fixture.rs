@@ -135,8 +135,9 @@ impl Folder {
         self.git("add --all");
         let mut record = json!({"year": year, "with_solution": solved});
         let mut labs = Vec::new();
-        for line in self.git("ls-files --format=%(objectname):%(path)").lines() {
-            let (hash, name) = line.split_once(':').unwrap();
+        for line in self.git("ls-files --stage").lines() {
+            let (about, name) = line.split_once('\t').unwrap();
+            let hash = about.split(' ').nth(1).unwrap();
             labs.extend(name.strip_suffix("/Cargo.toml").map(str::to_owned));
             let is_test = name.contains("/tests/") && !name.ends_with("mine.rs");
             if is_test || PROVIDED.split(' ').any(|it| it == name) || name == "Cargo.toml" {
