@@ -26,9 +26,10 @@ const CHANGEOVER_NOTE: &str = "
 If a class uses this workspace, commit and push it. Then send your students this
 message, with the address of its repository in place of ADDRESS:
 
-    There is a new way to take updates. Do not use `git pull` or the other Git
-    commands in your book/src/updates.md, because they can erase your work.
-    Save your files, and run these two commands in your workspace's top folder:
+    There is a new way to take updates. Do not pull from the class's repository
+    with the Git commands in your book/src/updates.md: they can erase your work.
+    Save your files, and run these two commands in your workspace's top folder.
+    In a team, everyone pushes first, and then one member pulls and runs them.
 
     git clone ADDRESS ../class-copy
     cargo run -q --manifest-path ../class-copy/Cargo.toml -p handout -- --update . --from ADDRESS
