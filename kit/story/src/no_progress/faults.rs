@@ -17,7 +17,7 @@ pub(super) struct Faults {
     /// The description and expiry time of each other active fault.
     other_faults: Vec<(String, u64)>,
     last_change: Option<(u64, String)>,
-    /// The description of the other fault that has begun in the last change.
+    /// The description that the last change has added to `other_faults`, if any.
     last_begun: Option<String>,
 }
 

@@ -93,7 +93,7 @@ fn costly_service(sections: &mut Sections) {
     sections.add_all_waits();
     sections.add_longest_field();
     sections.add_states();
-    sections.add_calls();
+    sections.add_service_calls();
 }
 
 fn stuck_service(sections: &mut Sections) {
@@ -101,11 +101,11 @@ fn stuck_service(sections: &mut Sections) {
     sections.add_config_changes();
     sections.add_shard_history();
     sections.add_states();
-    sections.add_calls();
+    sections.add_service_calls();
 }
 
 fn stuck_peers(sections: &mut Sections) {
     sections.add_all_waits();
     sections.add_states();
-    sections.add_calls();
+    sections.add_peer_calls();
 }

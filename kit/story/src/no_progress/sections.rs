@@ -113,20 +113,31 @@ impl<'a> Sections<'a> {
         }
     }
 
-    /// Adds the calls that go on, and those that have stopped. A service's own calls are listed
-    /// apart from those of its consensus layer.
-    pub(super) fn add_calls(&mut self) {
-        let Progress { threads, rpc_stats, service_calls, faults, names, .. } = self.progress;
+    /// Adds a service's own calls, apart from those of its consensus layer.
+    pub(super) fn add_service_calls(&mut self) {
+        let Progress { service_calls, faults, names, counted_since, .. } = self.progress;
+        let client = self.followed.map(|(_, operation)| &operation.client);
+        let (links, retries) = service_calls.links(client, faults, names);
+        self.period.counted_since = Some(*counted_since);
+        self.period.links = links;
+        self.progress.add_consensus_layer(&mut self.period, retries, client);
+    }
+
+    /// Adds the calls between servers that go on, and those that have stopped.
+    pub(super) fn add_peer_calls(&mut self) {
+        let Progress { rpc_stats, faults, .. } = self.progress;
         let period = &mut self.period;
         let client = self.followed.map(|(_, operation)| &operation.client);
-        if threads.operations.has_clients {
-            period.counted_since = Some(self.progress.counted_since);
-            let (links, retries) = service_calls.links(client, faults, names);
-            period.links = links;
-            self.progress.add_consensus_layer(period, retries, client);
+        period.links = rpc_stats.active_since(self.cutoff, &period.behind, faults, &|_| true);
+        period.stopped = rpc_stats.stopped_links(&period.links, client, faults, &|_| true);
+    }
+
+    /// Adds the calls for a kind of run that happens both with and without clients.
+    pub(super) fn add_calls(&mut self) {
+        if self.progress.threads.operations.has_clients {
+            self.add_service_calls();
         } else {
-            period.links = rpc_stats.active_since(self.cutoff, &period.behind, faults, &|_| true);
-            period.stopped = rpc_stats.stopped_links(&period.links, client, faults, &|_| true);
+            self.add_peer_calls();
         }
     }
 
@@ -140,7 +151,8 @@ impl<'a> Sections<'a> {
         }
     }
 
-    /// Each job of a test has its own server, and is independent of the others.
+    /// Returns whether the report concerns a server. Each job of a test has its own server, and is
+    /// independent of the others.
     fn is_relevant(&self, server: u64) -> bool {
         self.followed.and_then(|(_, it)| it.peer).is_none_or(|awaited| awaited == server)
     }

@@ -180,10 +180,10 @@ pub(crate) struct OperationInfo {
     pub(crate) is_rejected: bool,
 }
 
-/// The faults of a step. Near-simultaneous faults with the same label share one.
+/// The faults of a step. Near-simultaneous faults with the same label share a step.
 #[derive(Debug, Default)]
 pub(crate) struct FaultInfo {
-    /// A sentence for each fault that may share the step. The step's text joins them.
+    /// A sentence for each of these faults. The step's text joins them.
     pub(crate) descriptions: Vec<String>,
     /// A bit for each server that they hit.
     pub(crate) victims: u64,

@@ -14,7 +14,7 @@ pub(crate) fn format_change(change: &Change) -> String {
     change_field(change).to_string()
 }
 
-/// Words a change, and keeps its parts apart for a [`Layout`](super::layout::Layout).
+/// Formats a change, and keeps its parts apart for a [`Layout`](super::layout::Layout).
 pub(crate) fn change_field(change: &Change) -> Field {
     let Change { path, old, new, is_of_items, is_in_some, .. } = change;
     let with_verb =

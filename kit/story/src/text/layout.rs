@@ -104,10 +104,16 @@ impl Layout {
         let short = form(&whole);
         match field {
             _ if short == whole => short,
-            Field::Change { head, old: Some(old), new }
-                if short == format!("{head} {0} → {0}", form(new)) =>
-            {
-                format!("{head} {}", shorten_apart(&[old, new], form).join(" → "))
+            Field::Change { head, old: Some(old), new } => {
+                let with_sides = |old: &str, new: &str| {
+                    let old = Some(old.to_owned());
+                    Field::Change { head: head.clone(), old, new: new.to_owned() }.to_string()
+                };
+                if short != with_sides(&form(new), &form(new)) {
+                    return short;
+                }
+                let sides = shorten_apart(&[old, new], form);
+                with_sides(&sides[0], &sides[1])
             }
             Field::Change { .. } => short,
             Field::Payload(text) => {
