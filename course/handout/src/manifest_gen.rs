@@ -116,10 +116,9 @@ log = "0.4" # the reason
 
 [profile.dev]
 opt-level = 1
-incremental = false
 
 [profile.dev.package]
-raft.incremental = true
+raft.opt-level = 2
 kvsrv1.opt-level = 0
 stores.opt-level = 0
 zip.opt-level = 0
