@@ -24,6 +24,16 @@ pub(crate) fn without_whitespace(text: &[u8]) -> Vec<u8> {
     text.iter().copied().filter(|byte| !byte.is_ascii_whitespace()).collect()
 }
 
+/// Removes the spaces at the ends of lines, and the empty lines at the end.
+pub(crate) fn without_trailing_whitespace(text: &[u8]) -> Vec<u8> {
+    let mut trimmed = Vec::new();
+    for line in text.trim_ascii_end().split(|&byte| byte == b'\n') {
+        trimmed.extend(line.trim_ascii_end());
+        trimmed.push(b'\n');
+    }
+    trimmed
+}
+
 /// Reads a text file in any supported encoding, and converts line endings to LF.
 pub(crate) fn read_text(path: &Path) -> Result<String, String> {
     let text = reading::read_to_string(path).map_err(|error| failed("read", path, &error))?;

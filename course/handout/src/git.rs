@@ -167,7 +167,7 @@ pub(crate) fn run_in_temp_repo(
     })
 }
 
-/// Lends an empty folder to `work`. Other users cannot read it, because a clone stores its address.
+/// Runs `work` in an empty temporary folder. Other users cannot read it, because a clone stores its address.
 pub(crate) fn with_temp_folder<T>(
     work: impl FnOnce(&Path) -> Result<T, String>,
 ) -> Result<T, String> {

@@ -233,22 +233,34 @@ impl Record {
         Ok(())
     }
 
+    /// Returns the kit's files that differ from the recorded ones, except the README.
+    pub(crate) fn differing(&self, folder: &Path) -> Result<Vec<PathBuf>, String> {
+        let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
+        let mut differing = Vec::new();
+        for (path, hash) in hash_files(folder, Some(self), present.collect())? {
+            if hash != self.kit_hashes[&path] && path != Path::new(README) {
+                differing.push(path);
+            }
+        }
+        Ok(differing)
+    }
+
     /// Returns the kit's files that were modified in more than their whitespace, except the README.
     /// Files that an interrupted update has already replaced count as unchanged, so that the user
     /// can retry.
     pub fn changed(&self, folder: &Path, new: &[Item]) -> Result<Vec<PathBuf>, String> {
-        let present = self.kit_hashes.keys().filter(|path| folder.join(path).is_file()).cloned();
         let mut changed = Vec::new();
-        for (path, hash) in hash_files(folder, Some(self), present.collect())? {
+        for path in self.differing(folder)? {
             let original = &self.kit_hashes[&path];
-            if hash == *original || path == Path::new(README) {
-                continue;
-            }
-            let own = checkout::without_whitespace(&checkout::read(&folder.join(&path))?);
-            let is_same = |text: &[u8]| checkout::without_whitespace(text) == own;
+            let own = checkout::read(&folder.join(&path))?;
+            let is_same = |text: &[u8]| {
+                checkout::without_whitespace(text) == checkout::without_whitespace(&own)
+            };
             let is_unedited = new.iter().any(|item| item.path == path && is_same(&item.contents))
                 || git::run(folder, ["cat-file", "blob", original], "")
                     .is_ok_and(|it| is_same(&it))
+                // The history of a download may lack the original, so only its hash is known.
+                || git::has_hash(folder, &checkout::without_trailing_whitespace(&own), original)?
                 || path == Path::new(ROOT_MANIFEST)
                     && root_manifest::is_unedited(folder, self, new)?;
             if !is_unedited {

@@ -1,4 +1,4 @@
-//! Tells a student's edits of the top `Cargo.toml` from what tools have done to it.
+//! Distinguishes a student's edits of the top `Cargo.toml` from what tools have done to it.
 //!
 //! `cargo new` adds a member. `cargo remove` in any package drops the workspace's unused
 //! dependencies, and most of its profiles for single packages. An editor may format the file.
@@ -59,12 +59,14 @@ pub(crate) struct Merged {
 }
 
 /// Adds the student's part of a workspace's manifest to the class's `latest`. `versions` are all
-/// of the class's manifests, and `given` has the folders of its packages.
+/// of the class's manifests, and `given` has the folders of its packages. The labs in `begun` keep
+/// their manifests.
 pub(crate) fn merge(
     folder: &Path,
     latest: &Item,
     versions: &[Vec<u8>],
     given: &BTreeSet<String>,
+    begun: &BTreeSet<String>,
 ) -> Result<Merged, String> {
     let path = folder.join(ROOT_MANIFEST);
     let mut own = if path.is_file() { manifest::read(&path)? } else { DocumentMut::new() };
@@ -73,12 +75,20 @@ pub(crate) fn merge(
         "the class's Cargo.toml".as_ref(),
         &String::from_utf8_lossy(&latest.contents),
     )?;
-    own_packages::add(&mut merged, &own_packages::find(folder, given));
+    let packages = own_packages::find(folder, given);
+    own_packages::add(&mut merged, &packages);
     own_packages::remove(&mut own, given);
 
+    // A dependency that the class has dropped stays while the student's code names it.
+    let mut used = BTreeSet::new();
+    for package in packages.iter().chain(begun) {
+        used.extend(dependencies_of(&folder.join(package)));
+    }
+    let current = table(&mut merged, DEPENDENCIES).cloned().unwrap_or_default();
+    used.retain(|name| !current.contains_key(name));
     let mut added = table(&mut own, DEPENDENCIES).cloned().unwrap_or_default();
     for of_class in versions.iter_mut().filter_map(|version| table(version, DEPENDENCIES)) {
-        added.retain(|name, _| !of_class.contains_key(name));
+        added.retain(|name, _| !of_class.contains_key(name) || used.contains(name));
     }
     if let (Some(from), Some(to)) =
         (table(&mut own, DEPENDENCIES), table(&mut merged, DEPENDENCIES))
@@ -91,6 +101,16 @@ pub(crate) fn merge(
         item: Item { contents: merged.to_string().into_bytes(), ..latest.clone() },
         has_lost_edits: !versions.into_iter().any(|version| is_pruned_copy(&own, version)),
     })
+}
+
+/// Returns the names of a package's dependencies.
+fn dependencies_of(package: &Path) -> Vec<String> {
+    let manifest = manifest::read(&package.join("Cargo.toml")).unwrap_or_default();
+    let mut names = Vec::new();
+    for kind in ["dependencies", "dev-dependencies", "build-dependencies"] {
+        names.extend(manifest::entries(manifest.get(kind)).map(|(name, _)| name.to_owned()));
+    }
+    names
 }
 
 /// Returns whether two manifests differ only in their layout, and in what `cargo remove` drops.

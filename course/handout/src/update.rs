@@ -29,7 +29,7 @@ use std::path::Path;
 
 use crate::links;
 
-/// The folder with the address of the class, and with the files that its updates have replaced.
+/// The folder with the address of the class, and with the files that updates have replaced.
 const STATE_DIR: &str = ".lab-update";
 
 /// Lists paths for the user, in alphabetical order.

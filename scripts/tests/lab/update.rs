@@ -19,7 +19,7 @@ fn update_remembers_the_address_and_passes_on_its_options() {
     }
     git::create(&class, "Start").unwrap();
     for (folder, arguments, message, code) in [
-        ("", "update", "needs the address of your class's repository", "mine"),
+        ("", "update", "add the ADDRESS of your class's repository", "mine"),
         ("raft", "update ../../class", "Up to date", "mine"),
         ("", "update --take raft", "has not released a solution", "mine"),
         ("", "update --take raft --force", "are in .lab-update/1", "skeleton"),

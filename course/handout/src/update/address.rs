@@ -24,9 +24,9 @@ impl Address {
     /// Returns the address that an earlier update has remembered.
     pub(super) fn remembered(workspace: &Path) -> Result<Self, String> {
         if !workspace.join(Self::file()).is_file() {
-            return Err("the first update needs the address of your class's repository: run \
-                        `scripts/lab update ADDRESS`, or see book/src/updates.md"
-                .to_owned());
+            return Err(
+                "no address is remembered: add the ADDRESS of your class's repository".into()
+            );
         }
         Ok(Address::new(checkout::read_text(&workspace.join(Self::file()))?.trim()))
     }
@@ -58,7 +58,7 @@ impl Address {
         origins.any(|(_, origin)| repository(origin, workspace) == repository(&self.0, workspace))
     }
 
-    /// Removes the token from a message. Git quotes the address, and a server may quote the token.
+    /// Removes the token from Git's message. Git quotes the address, and a server may quote the token.
     pub(super) fn hide_token(&self, message: &str) -> String {
         let rest = without_scheme(&self.0);
         let login = rest.rsplit_once('@').map_or("", |(login, _)| login);

@@ -69,6 +69,7 @@ fn ignore_file() -> PathBuf {
 
 /// Creates the update's own folder. It ignores itself, so it needs no line in the student's files.
 pub(super) fn create_state_dir(workspace: &Path) -> Result<(), String> {
+    check_paths(workspace, &[])?;
     checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n", false)
 }
 
@@ -77,6 +78,7 @@ pub(super) fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBu
     if changes.iter().all(|change| change.old.is_none()) {
         return Ok(None);
     }
+    create_state_dir(workspace)?;
     let mut names = (1_u32..).map(|number| Path::new(STATE_DIR).join(number.to_string()));
     let name = names.find(|name| workspace.join(name).symlink_metadata().is_err());
     let name = name.expect("a folder has fewer entries");

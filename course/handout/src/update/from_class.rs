@@ -17,7 +17,7 @@ use crate::{checkout, failed, git};
 pub struct Request {
     /// The class's repository, or `None` for that of the last update.
     pub address: Option<String>,
-    /// The labs whose code the class's replaces.
+    /// The labs that get the class's code, even if they are begun.
     pub take: Vec<String>,
     /// Whether to accept an unknown history, and a lab in `take` that has no solution.
     pub force: bool,
@@ -46,7 +46,7 @@ pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
         printing::to_stderr(printing::wrap(ORIGIN_WARNING, printing::columns()));
     }
     let result = update(workspace, &record, &address, is_origin, request);
-    result.map_err(|error| address.hide_token(&error))
+    result.map_err(|error| arguments::without_credentials(&error))
 }
 
 fn update(
@@ -78,20 +78,24 @@ fn update(
         1 => format!("Updated 1 file: commit it.{saved}"),
         count => format!("Updated {count} files: commit them.{saved}"),
     };
-    Ok(printing::wrap(&(describe_notes(&plan, &class.record) + &summary), printing::columns()))
+    let command = if is_origin { "scripts/lab update ADDRESS" } else { "scripts/lab update" };
+    let text = describe_notes(&plan, &class.record, command) + &summary;
+    Ok(printing::wrap(&text, printing::columns()))
 }
 
 const ORIGIN_WARNING: &str = "\
-warning: this address is your `origin`, so it may be your own copy, which never gets the class's \
-updates. It is not remembered. If it is the class's repository, run `git remote remove origin`, and \
-name the address once more.";
+warning: this address is your `origin`, so it may be your own copy, and the update does not \
+remember it. Your own copy never gets the class's updates. If it is the class's repository, run \
+`git remote remove origin`: then the next `scripts/lab update ADDRESS` remembers it.";
 
 /// A file with conflict markers would count as edited, and stay.
 fn check_conflicts(workspace: &Path) -> Result<(), String> {
-    if !workspace.join(".git").exists() {
+    // The workspace may be a subfolder of the student's repository.
+    let full = dunce::canonicalize(workspace).unwrap_or_default();
+    let Some(repository) = full.ancestors().find(|folder| folder.join(".git").exists()) else {
         return Ok(());
-    }
-    let unmerged = git::run(workspace, ["ls-files", "--unmerged"], "")
+    };
+    let unmerged = git::run(repository, ["ls-files", "--unmerged"], "")
         .map_err(|error| format!("cannot ask Git for unresolved conflicts: {error}"))?;
     match String::from_utf8_lossy(&unmerged).lines().find_map(|line| line.split_once('\t')) {
         Some((_, file)) => Err(format!(
@@ -109,9 +113,12 @@ fn check_class(own: &Record, class: &History, take: &[&str], force: bool) -> Res
         ));
     }
     if class.changed.is_none() && !force {
-        return Err("this repository never had your version of the workspace, so it is older or \
-                    belongs to a different class: add --force if your instructor confirms the address"
-            .to_owned());
+        return Err(
+            "this repository's default branch never had your version of the workspace, so \
+                    it is older or belongs to a different class: add --force if your instructor \
+                    confirms the address"
+                .to_owned(),
+        );
     }
     let labs = class.record.lab_folders();
     for &lab in take {
@@ -119,15 +126,16 @@ fn check_class(own: &Record, class: &History, take: &[&str], force: bool) -> Res
             return Err(format!("the class has no lab `{lab}`: choose from {}", list(labs)));
         } else if !class.record.is_solved(lab) && !force {
             return Err(format!(
-                "the class has not released a solution of {lab}: --take would replace your code \
-                 with the skeleton, and does so only with --force"
+                "the class has not released a solution of {lab}: to replace your code with the \
+                 skeleton, add --force"
             ));
         }
     }
     Ok(())
 }
 
-fn describe_notes(plan: &Plan, class: &Record) -> String {
+/// `command` is how the student can run the next update.
+fn describe_notes(plan: &Plan, class: &Record, command: &str) -> String {
     let mut text = String::new();
     for (note, paths) in &plan.notes {
         let files = list(paths);
@@ -135,13 +143,13 @@ fn describe_notes(plan: &Plan, class: &Record) -> String {
             Note::LabTaken(lab) if class.is_solved(lab) => {
                 format!("{lab}: now has the class's solution.\n")
             }
-            Note::LabTaken(lab) => format!("{lab}: now has the class's skeleton.\n"),
+            Note::LabTaken(lab) => format!("{lab}: updated {files}\n"),
             Note::LabKept(lab) if class.is_solved(lab) => format!(
-                "{lab}: kept your code. To replace it with the class's solution, run\n  \
-                 scripts/lab update --take {lab}\n"
+                "{lab}: kept your code. To replace it with the class's solution, commit it and run\n  \
+                 {command} --take {lab}\n"
             ),
             Note::LabKept(lab) => {
-                format!("{lab}: kept your code, without the class's changes of {files}\n")
+                format!("{lab}: kept your code. The class has changed {files}\n")
             }
             Note::LinesAdded => format!("Added the class's missing lines to {files}\n"),
             Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),

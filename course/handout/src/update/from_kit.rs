@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::changes::{self, Change};
 use super::{list, readme};
 use crate::contents::{Handout, Item, LOCK};
 use crate::course::Lab;
@@ -29,14 +30,14 @@ message, with the address of its repository in place of ADDRESS:
     There is a new way to take updates. Do not pull from the class's repository
     with the Git commands in your book/src/updates.md: they can erase your work.
     Save your files, and run these two commands in your workspace's top folder.
-    In a team, everyone pushes first, and then one member pulls and runs them.
+    In a team, one member runs them, after pulling everyone's work.
 
     git clone ADDRESS ../class-copy
     cargo run -q --manifest-path ../class-copy/Cargo.toml -p handout -- --update . --from ADDRESS
 
-    The second is silent for about a minute. Each lab that you have begun keeps
-    your code. Then commit the changes, and delete ../class-copy. From now on,
-    run `scripts/lab update`, as the new book/src/updates.md explains.
+    The second command prints nothing for about a minute. Each lab that you have
+    begun keeps your code. Then commit the changes, and delete ../class-copy.
+    From now on, run `scripts/lab update ADDRESS`: see book/src/updates.md.
 ";
 
 /// A workspace before its update.
@@ -87,6 +88,7 @@ pub(crate) fn run(kit: &Path, folder: &Path, options: &Options) -> Result<String
     let readme = readme::merge(folder, &old.record, &items)?;
     let own_packages = own_packages::find(folder, &own_packages::given(&old.record, &items));
     let root_manifest = own_packages::root_manifest_with(&own_packages, &items)?;
+    text += &old.save_reformatted(&items, &root_manifest)?;
 
     // Write the merged README before the unedited copy that the next merge uses as its base. If the
     // update stopped after writing only that copy, a retry would find no new text to merge.
@@ -268,6 +270,22 @@ impl OldWorkspace<'_> {
             });
         }
         items.iter().filter(|item| !item.is_students).try_for_each(|item| self.ensure_vacant(item))
+    }
+
+    /// Saves the provided files that lose changes of their whitespace, and returns a note. Such a
+    /// change can matter, as in a string or a YAML file.
+    fn save_reformatted(&self, items: &[Item], root_manifest: &Item) -> Result<String, String> {
+        let mut replaced = Vec::new();
+        for path in self.record.differing(self.folder)? {
+            let old = changes::read(&self.folder.join(&path))?;
+            let new = [root_manifest].into_iter().chain(items).find(|item| item.path == path);
+            if !new.is_some_and(|item| item.matches_disk(self.folder)) {
+                replaced.push(Change { path, old, new: None });
+            }
+        }
+        let Some(saved) = changes::save(self.folder, &replaced)? else { return Ok(String::new()) };
+        let files = list(replaced.iter().map(|change| &change.path));
+        Ok(format!("Saved in {}, because they differ from the kit's: {files}\n", list([saved])))
     }
 
     /// Returns an error if a user's file occupies the path of an item or of one of its folders.

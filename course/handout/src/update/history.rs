@@ -43,6 +43,7 @@ impl History {
             let arguments = ["clone", "--quiet", "--bare", "--", address.for_git(), "."];
             git::run_with_all_errors(clone, arguments, "").map_err(|error| {
                 let error = Vec::from_iter(error.split_whitespace()).join(" ");
+                let error = address.hide_token(&error);
                 format!("cannot fetch the class's repository: {}", error.replace("fatal: ", ""))
             })?;
             Self::read(clone, own_record)

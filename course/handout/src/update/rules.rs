@@ -87,17 +87,15 @@ impl<'a> Comparison<'a> {
         take: &[&str],
     ) -> Result<Self, String> {
         let mut labs = &record.lab_folders() | &class.record.lab_folders();
-        // The record also names the files of a history that the instructor has rewritten.
-        let recorded = record.kit_files().chain(record.skeletons());
-        let mut paths = BTreeSet::from_iter(class.versions.keys().chain(recorded).cloned());
-        for lab in labs.clone() {
-            if class.versions.keys().any(|path| path.starts_with(&lab)) {
-                find_sources(workspace, &Path::new(&lab).join("src"), &mut paths)?;
-            } else {
-                // The student has added this lab from the kit.
-                paths.retain(|path| !path.starts_with(&lab));
-                labs.remove(&lab);
-            }
+        labs.retain(|lab| class.versions.keys().any(|path| path.starts_with(lab)));
+        let mut paths = BTreeSet::from_iter(class.versions.keys().cloned());
+        // The record also names the files of a history that the instructor has rewritten. But if
+        // the student has added a lab from the kit, it names what that lab needs, such as `mrapps`.
+        if record.lab_folders().is_subset(&labs) {
+            paths.extend(record.kit_files().chain(record.skeletons()).cloned());
+        }
+        for lab in &labs {
+            find_sources(workspace, &Path::new(lab).join("src"), &mut paths)?;
         }
         let mut files = BTreeMap::new();
         let mut edited = BTreeSet::new();
@@ -195,7 +193,7 @@ impl<'a> Comparison<'a> {
             }
             _ if self.is_current(path, old, latest) => return Ok(()),
             _ => {
-                if let Some(lab) = lab {
+                if let Some(lab) = lab.filter(|lab| !self.begun.contains(lab)) {
                     add_note(Note::LabTaken(lab));
                 } else if self.edited.contains(path) && self.is_provided(path) {
                     add_note(Note::EditsReplaced);
@@ -226,7 +224,8 @@ impl<'a> Comparison<'a> {
         let given = own_packages::folders(self.files.keys().filter(|path| {
             self.class.versions.contains_key(*path) || self.record.has_kit_file(path)
         }));
-        root_manifest::merge(self.workspace, latest, &self.class.versions[&latest.path], &given)
+        let versions = &self.class.versions[&latest.path];
+        root_manifest::merge(self.workspace, latest, versions, &given, &self.begun)
     }
 }
 

@@ -55,8 +55,7 @@ fn any_edit_of_its_code_keeps_a_whole_lab() {
         assert_eq!(student.files("raft/src"), expected);
         assert!(student.read("raft/Cargo.toml").contains("libc.workspace = true"));
         assert_eq!(student.read("kvraft/src/server.rs"), "new");
-        let note = "raft: kept your code, without the class's changes of raft/src/new.rs, \
-                    raft/src/raft.rs ";
+        let note = "raft: kept your code. The class has changed raft/src/new.rs, raft/src/raft.rs ";
         assert!(text.contains(note) && !text.contains("--take"), "{text}");
     }
 }
@@ -96,12 +95,19 @@ fn the_top_manifest_keeps_own_members_and_dependencies() {
     class.git("rm -r kvraft");
     class.publish(2023, &[]);
     let expected = new.replace("\"]", "\", \"util\"]") + own;
-    assert!(!student.update("../class").contains("Cargo.toml"));
+    assert!(!student.update("../class").contains("replaced your edits"));
     assert_eq!(student.read("Cargo.toml"), expected);
     assert_eq!(student.update("../class"), "Up to date.");
 
     student.write("Cargo.toml", &format!("{expected}[profile.dev]\ndebug = true\n"));
     assert!(student.update("../class").starts_with("Cargo.toml: replaced your edits, except"));
+    assert_eq!(student.read("Cargo.toml"), expected);
+
+    // The class drops a dependency that the student's lab uses.
+    student.write("raft/Cargo.toml", "[dependencies]\nbytes.workspace = true\n");
+    class.write("Cargo.toml", &new.replace("bytes = \"0.2\"\n", ""));
+    class.publish(2023, &[]);
+    student.update("../class");
     assert_eq!(student.read("Cargo.toml"), expected);
 }
 
@@ -195,6 +201,13 @@ fn the_students_origin_gets_a_warning_and_is_not_remembered() {
         assert_eq!(student.read(".lab-update/address"), address);
     }
     student.refuses(".", "is your own workspace");
+
+    // The suggested command must work without a remembered address.
+    let student = class.clone_as("direct");
+    student.write(RAFT, "mine");
+    class.write(RAFT, "solution");
+    class.publish(2023, &["raft"]);
+    assert!(student.update("../class").contains("scripts/lab update ADDRESS --take raft"));
 }
 
 #[test]
@@ -203,17 +216,28 @@ fn a_rewritten_history_needs_force() {
     class.remove("raft/tests/raft/old.rs");
     class.write(RAFT, "new");
     class.write("Cargo.lock", "new");
-    class.git("rm -r kvraft");
     class.publish(2023, &[]);
     fs::remove_dir_all(class.0.join(".git")).unwrap();
     class.git("init --object-format=sha256");
     class.commit();
     student.write("raft/src/lib.rs", "mine");
     student.refuses("../class", "never had your version");
-    assert!(student.update("../class --force").contains("changes of raft/src/raft.rs"));
-    // A lab that this history never had stays whole.
-    let kvraft = "kvraft/Cargo.toml kvraft/src/client.rs kvraft/src/server.rs";
-    assert_eq!(student.differences(&class), format!("{kvraft} raft/src/lib.rs {RAFT}"));
+    assert!(student.update("../class --force").contains("has changed raft/src/raft.rs"));
+    assert_eq!(student.differences(&class), format!("raft/src/lib.rs {RAFT}"));
+}
+
+#[test]
+fn a_lab_that_the_student_has_added_from_the_kit_keeps_its_libraries() {
+    let course = Workspace::new("--year 2026 --lab raft");
+    Folder(course.root()).clone_as("class");
+    course.update("--lab mapreduce");
+    let student = Folder(course.root());
+    let before = ["mapreduce", "mrapps", "kit/tester-mapreduce"].map(|it| student.files(it));
+    student.update("../class --force");
+    assert_eq!(["mapreduce", "mrapps", "kit/tester-mapreduce"].map(|it| student.files(it)), before);
+    let mut cargo = student.command(env!("CARGO"));
+    let output = cargo.args(["metadata", "--no-deps", "--offline"]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
 /// A process that exceeds its limit of file sizes gets a fatal signal. Each larger limit lets the

@@ -33,7 +33,11 @@ fn an_update_keeps_the_files_of_the_student() {
     // An editor's changes of whitespace are no edits.
     workspace.git("add kit/tester/src/lib.rs");
     workspace.write("kit/tester/src/lib.rs", "\tan older text");
+    // Git does not have the original of this one.
+    set_old_text(&workspace, "labrpc/src/lib.rs", "one\ntwo\n");
+    workspace.write("labrpc/src/lib.rs", "one \ntwo\n\n");
     assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    assert_eq!(workspace.read(".lab-update/1/kit/tester/src/lib.rs"), "\tan older text");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), newest);
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
     assert_eq!(workspace.read("raft/src/log.rs"), "// my own file\n");

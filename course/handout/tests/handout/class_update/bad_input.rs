@@ -36,6 +36,11 @@ fn unresolved_conflicts_are_refused() {
     }
     assert!(!student.try_git("pull --no-rebase").status.success());
     student.refuses("../class", "raft/src/raft.rs has an unresolved conflict");
+    // A workspace inside the student's repository.
+    class.git("clone . ../clone/labs");
+    let inner = Folder(student.0.join("labs"));
+    std::fs::remove_dir_all(inner.0.join(".git")).unwrap();
+    inner.refuses("../../class", "raft/src/raft.rs has an unresolved conflict");
 }
 
 #[test]
