@@ -95,6 +95,7 @@ fn a_finding_round_trips() {
         "eace5ac8/writes",
         "eace5ac8/compared",
         "95548709/values",
+        "3b2d0141/involved",
     ];
     for bundle in bundles.chain(later.map(String::from)) {
         let stored = read(&bundle, "finding.json");
@@ -113,6 +114,8 @@ fn a_trace_summary_round_trips() {
         ("0a1c48d3/twin", false),
         ("1fee1aa3/static", false),
         ("95548709/values", false),
+        ("3b2d0141/calls", true),
+        ("3b2d0141/omitted", true),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();
