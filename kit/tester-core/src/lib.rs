@@ -35,9 +35,11 @@ pub use cluster::test_network::TestNetwork;
 pub use cluster::wiring::Net;
 pub use cluster::{Cluster, ONE_SERVER_RULE, processes};
 pub use deprecated::*;
+pub use driver::entry::{
+    test, test_alone, test_in_real_time, test_in_virtual_time, test_mostly_waiting,
+};
 #[doc(hidden)]
 pub use driver::programs;
-pub use driver::{test, test_alone, test_in_real_time, test_in_virtual_time, test_mostly_waiting};
 pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 pub use record::{FailureKind, Finding};
 pub use report::logging::lab_logs;
