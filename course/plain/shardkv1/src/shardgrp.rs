@@ -6,3 +6,4 @@ mod shardrpc;
 
 pub(crate) use client::Clerk;
 pub use server::KvServer;
+pub(crate) use shardrpc::PutArgs;
