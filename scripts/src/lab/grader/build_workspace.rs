@@ -23,6 +23,7 @@ use std::path::PathBuf;
 
 use anyhow::{Error, Result};
 
+use super::scheme;
 use crate::lab::handin::restrictions;
 use crate::lab::handin::submission::Submission;
 use crate::runner::lock::Lock;
@@ -32,6 +33,9 @@ pub(super) use artifacts::{Artifacts, Builds};
 use handout::contents::{Handout, Item};
 use handout::course::Lab;
 use handout::{debug_lines, facades};
+
+/// The digests of the solutions' files that have changed since a release handed them out.
+const EARLIER_SOLUTIONS: &str = include_str!("build_workspace/earlier_solutions.txt");
 
 #[derive(Debug)]
 pub(super) struct BuildWorkspace {
@@ -85,7 +89,8 @@ impl BuildWorkspace {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out.
+    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out, or
+    /// one in [`EARLIER_SOLUTIONS`].
     ///
     /// Only the files that the solution changes count. `lib.rs` does not count either: it only
     /// declares modules, and its documentation depends on the other labs of a workspace.
@@ -97,7 +102,11 @@ impl BuildWorkspace {
             if is_given || path.ends_with("lib.rs") {
                 continue;
             }
-            if code.files.get(path).is_none_or(|theirs| text(theirs) != text(ours)) {
+            let Some(theirs) = code.files.get(path).map(|theirs| text(theirs)) else {
+                return false;
+            };
+            let digest = scheme::digest([theirs.as_bytes()]);
+            if theirs != text(ours) && !EARLIER_SOLUTIONS.contains(&digest) {
                 return false;
             }
             has_match = true;

@@ -403,6 +403,13 @@ impl<'a> Grader<'a> {
                 warnings.push(format!("{name} is the solution that the kit hands out"));
             }
         }
+        let mut problems = builds.public.problems.values();
+        if let Some(solved) = problems.find_map(|text| self.builder.solution_with_error(text)) {
+            warnings.push(format!(
+                "the instructor must check this result: the solution of {solved} that the grader \
+                 has supplied does not compile with this code"
+            ));
+        }
         for note in &warnings {
             let line = format!("{}: {note}", entry.name);
             printing::error_line!("warning: {}", printing::escaped(&line));

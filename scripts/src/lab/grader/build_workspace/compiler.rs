@@ -73,15 +73,26 @@ impl BuildWorkspace {
             }
             _ if stop.is_requested() => bail!("the grader has stopped the compiler"),
             (Some(limit), _) => Ok(Some(format!("{name} does not compile; the compiler {limit}"))),
-            (None, None) if messages.contains("could not compile") => Ok(Some(format!(
-                "{}:\n{messages}",
-                restrictions::error_headline(&self.items, &name, &messages)
-            ))),
+            (None, None) if messages.contains("could not compile") => {
+                let headline = match self.solution_with_error(&messages) {
+                    Some(solved) => {
+                        format!("{name} does not compile; the error is in our {solved}")
+                    }
+                    None => restrictions::error_headline(&self.items, &name, &messages),
+                };
+                Ok(Some(format!("{headline}:\n{messages}")))
+            }
             (None, line) => {
                 let line = line.or(messages.lines().next()).unwrap_or("no message");
                 Err(anyhow!("the compiler has failed ({status}): {line}"))
             }
         }
+    }
+
+    /// Returns the lab of `--with-solution` that Cargo's messages name as the one with an error.
+    pub(in crate::lab::grader) fn solution_with_error(&self, messages: &str) -> Option<String> {
+        let mut solved = self.handout.solved.iter().map(|package| self.package_name(package));
+        solved.find(|name| messages.contains(&format!("\nerror: could not compile `{name}`")))
     }
 }
 
