@@ -1,13 +1,13 @@
 //! Checks that the tests catch broken servers, with helpful messages. Each test here
 //! has its own process.
 
-use tester::caught;
+use tester::{ChildTest, caught};
 
 use crate::broken::{Mistake, broken};
 use crate::counter::Op;
 use crate::harness::{Harness, reference};
 use crate::partition::{leader_partition, leader_partition_with_snapshots};
-use crate::restart::shutdown_ends_submissions;
+use crate::restart::{shut_down_under_load, shutdown_ends_submissions};
 use crate::snapshots::snapshot;
 
 /// The test must catch the mistake within this many seeds.
@@ -47,6 +47,23 @@ fn course_allows_to_reject_some() {
     tester::test("Test: some callers are rejected early", |ctx| {
         leader_partition(ctx, broken(Mistake::RejectsSome));
     });
+}
+
+#[test]
+fn course_of_2026_only_warns_of_blocked_callers() {
+    let body = || {
+        tester::test("Test: callers stay after a shutdown", |ctx| {
+            let h = Harness::new(ctx, broken(Mistake::BlocksCallers), None);
+            h.inc();
+            // Without its followers, the leader keeps all callers waiting.
+            let leader = h.leader();
+            h.all().into_iter().filter(|&i| i != leader).for_each(|i| h.cluster().shutdown(i));
+            shut_down_under_load(ctx, &h);
+        });
+    };
+    let Some(output) = ChildTest::new().run(body) else { return };
+    assert!(output.passed(), "{}", output.stderr);
+    output.assert_contains(&["warning: 100 of 100 callers have not returned in 11s after `kill`"]);
 }
 
 caught!(never_snapshots, snapshot, broken(Mistake::NeverSnapshots), SEEDS, "logs were not trimmed");

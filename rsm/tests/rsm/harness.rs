@@ -32,6 +32,9 @@
 //!    processes, and the leader is the server that executed the latest operation.
 //!    Here that server must also lead according to its Raft, so both editions have
 //!    the same test.
+//! 5. In 2026 the tester ends a server's process, which also ends its calls of
+//!    `Submit`. Here `kill` must do that. So since 2026, a test of the course only
+//!    warns about a caller that has not returned.
 
 use std::sync::Arc;
 

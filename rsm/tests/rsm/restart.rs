@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::thread::{sleep, yield_now};
 use labrt::time::Duration;
-use tester::{Context, ensure_eq};
+use tester::{Context, RunOptions, ensure_eq};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -49,12 +49,24 @@ fn shutdown_4A() {
 }
 
 /// Crashes all servers while clients submit operations.
-fn shut_down_under_load(ctx: &Context, h: &Harness) {
+pub(crate) fn shut_down_under_load(ctx: &Context, h: &Harness) {
     let (client, servers) = (h.client().clone(), h.all());
-    let nulls = Callers::spawn(ctx, CALLERS, move || client.submit(Op::Null, &servers));
+    let mut nulls = Callers::spawn(ctx, CALLERS, move || client.submit(Op::Null, &servers));
     sleep(ms(20));
     h.shut_down();
-    nulls.all_after_kill(SHUTDOWN_TIMEOUT);
+    if RunOptions::is_before(2026) {
+        nulls.all_after_kill(SHUTDOWN_TIMEOUT);
+        return;
+    }
+    let missing = CALLERS - nulls.within(SHUTDOWN_TIMEOUT).len();
+    if missing > 0 {
+        ctx.warn(&format!(
+            "{missing} of {CALLERS} callers have not returned in {SHUTDOWN_TIMEOUT:?} after `kill` \
+             (rule 6)\nMIT's tests allow this, but `shutdown_ends_submissions_X` does not"
+        ));
+        // These callers hold their servers, which needs no second warning.
+        ctx.ignore_leaks();
+    }
 }
 
 #[test]
