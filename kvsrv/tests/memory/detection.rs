@@ -29,5 +29,6 @@ caught!(
     mem_many_appends,
     leaky(Keeps::AppendReplies),
     SEEDS,
-    "the server uses too much memory: "
+    "the server uses too much memory: ",
+    "`shrink_to_fit`"
 );

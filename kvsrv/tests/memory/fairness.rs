@@ -23,6 +23,18 @@ fn memory_of_an_earlier_test_does_not_count() {
 }
 
 #[test]
+fn many_appends_count_only_the_growth() {
+    let body = || {
+        test_alone("Test: memory from before the first append", |ctx| {
+            let _earlier = black_box(vec![1_u8; TOO_MUCH]);
+            mem_many_appends(ctx, reference());
+        });
+    };
+    let Some(output) = ChildTest::new().run(body) else { return };
+    assert!(output.passed(), "{}", output.stderr);
+}
+
+#[test]
 #[expect(clippy::print_stdout, reason = "students print")]
 fn printed_text_does_not_count() {
     let body = || {

@@ -8,6 +8,7 @@ use tester::{Context, Net, Node, ensure, rand_value};
 
 use crate::ALLOCATOR;
 use crate::harness::{KvClerk, MakeServer, harness, reference};
+use crate::values::MEMORY_HINT;
 
 /// The number of clients.
 const CLIENTS: usize = 100_000;
@@ -124,10 +125,10 @@ pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
     // The limit is three times the length of the value that the server has to keep.
     let limit = 3 * SHORT * APPENDS;
     ensure!(
-        after < limit,
-        TooCostly { expected: limit, found: after },
+        after < before + limit,
+        TooCostly { expected: before + limit, found: after, hint: MEMORY_HINT },
         "the server uses too much memory: {before} -> {after} bytes after {APPENDS} appends of \
-         {SHORT} bytes; expected fewer than {limit} bytes"
+         {SHORT} bytes; expected a growth of less than {limit} bytes"
     );
     client.delete();
 }

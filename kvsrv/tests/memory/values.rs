@@ -11,6 +11,9 @@
 //!    120 seconds.
 //! 3. Before it measures, a test waits for 500 ms, so that the threads of
 //!    finished calls can end.
+//! 4. `mem_many_appends_2` limits the growth, and not the total. In Go,
+//!    `old + value` has no spare capacity. In Rust it can have as much again,
+//!    which leaves no room for the tester's own memory.
 
 use tester::kv::Clerk as _;
 use tester::{Context, Net, ensure, ensure_eq, rand_value};
@@ -23,6 +26,11 @@ const MIB: usize = 1 << 20;
 
 /// The length of a long value in bytes.
 const LONG: usize = 10 * MIB;
+
+/// The two usual causes of too much memory.
+pub(crate) const MEMORY_HINT: &str = "look for replies that no clerk needs, and for spare \
+    capacity: a `String` that has grown can take twice its length. Call `shrink_to_fit` on a value \
+    or a reply before you store it";
 
 #[test]
 fn mem_get_2() {
@@ -42,7 +50,7 @@ pub(crate) fn mem_get(ctx: &Context, make: MakeServer) {
     let mib = ALLOCATOR.settled_bytes() / MIB;
     ensure!(
         mib < 10,
-        TooCostly { expected: 10, found: mib },
+        TooCostly { expected: 10, found: mib, hint: MEMORY_HINT },
         "the server uses too much memory: {mib} MiB after a put has replaced the long \
          value; expected less than 10 MiB"
     );
@@ -62,7 +70,7 @@ pub(crate) fn mem_put(ctx: &Context, make: MakeServer) {
     let mib = ALLOCATOR.settled_bytes() / MIB;
     ensure!(
         mib < 10,
-        TooCostly { expected: 10, found: mib },
+        TooCostly { expected: 10, found: mib, hint: MEMORY_HINT },
         "the server uses too much memory: {mib} MiB after a put has replaced the long \
          value; expected less than 10 MiB"
     );
@@ -80,7 +88,7 @@ fn mem_append_2() {
         let mib = ALLOCATOR.settled_bytes() / MIB;
         ensure!(
             mib <= 30,
-            TooCostly { expected: 30, found: mib },
+            TooCostly { expected: 30, found: mib, hint: MEMORY_HINT },
             "the server uses too much memory: {mib} MiB after two appends of 10 MiB; the limit \
              is 30 MiB"
         );
