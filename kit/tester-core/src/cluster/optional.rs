@@ -140,9 +140,3 @@ impl If<true> {
 impl If<false> {
     pub fn then<T>(_: T) {}
 }
-
-/// Returns the size of what a function returns, without calling it.
-#[doc(hidden)]
-pub const fn size_of_result<Argument, Result>(_: &impl Fn(Argument) -> Result) -> usize {
-    size_of::<Result>()
-}

@@ -136,8 +136,8 @@ fn a_peer_is_read_only_if_it_has_the_expected_type() {
     }
 }
 
-/// Returns the term that the player reads from a server whose Raft has this method.
-macro_rules! shown_term {
+/// Returns the view that the player reads from a server whose Raft has this method.
+macro_rules! shown_view {
     ($($method:item)?) => {{
         struct Raft;
         impl Raft { $($method)? }
@@ -152,26 +152,66 @@ macro_rules! shown_term {
         }
         tester::node! { struct ServerNode(Server) without kill, is_leader; }
         let read: ReadRaft = tester::read_raft!(Server);
-        read(&ServerNode(Arc::new(Server(Arc::new(Raft))))).map(|view| view.term)
+        read(&ServerNode(Arc::new(Server(Arc::new(Raft))))).map(|view| format!("{view:?}"))
     }};
 }
 
 #[test]
 fn the_view_of_a_shown_raft_is_read_without_the_name_of_its_crate() {
-    fn in_term(term: u64) -> Option<RaftView> {
-        Some(RaftView { term, ..RaftView::default() })
+    #[derive(Debug, Default)]
+    struct View {
+        term: u64,
+        voted_for: Option<usize>,
+        is_leader: bool,
+        snapshot_index: u64,
+        snapshot_term: u64,
+        terms: Vec<u64>,
+        commit_index: u64,
+    }
+    fn leader() -> View {
+        let (voted_for, terms) = (Some(1), vec![3, 4]);
+        let (snapshot_index, snapshot_term) = (5, 2);
+        View {
+            term: 4,
+            voted_for,
+            is_leader: true,
+            snapshot_index,
+            snapshot_term,
+            terms,
+            commit_index: 6,
+        }
     }
 
-    assert_eq!(shown_term! { fn view(&self) -> Option<RaftView> { in_term(3) } }, Some(3));
     assert_eq!(
-        shown_term! { fn view(self: &Arc<Self>) -> Option<RaftView> { in_term(4) } },
-        Some(4)
+        shown_view! { fn view(&self) -> Option<View> { Some(leader()) } },
+        Some(format!("Raft{:?}", leader()))
     );
+    assert_eq!(
+        shown_view! { fn view(self: &Arc<Self>) -> Option<View> { Some(View::default()) } },
+        Some(format!("Raft{:?}", View::default()))
+    );
+}
+
+#[test]
+fn a_shown_raft_may_have_its_own_view() {
+    /// It has the size of the skeleton's `View`, but not its fields.
+    #[derive(Debug)]
+    struct Status(RaftView);
+    mod own {
+        #[derive(Debug)]
+        pub(super) struct View {
+            pub(super) term: u64,
+        }
+    }
+
     for other in [
-        shown_term! {},
-        shown_term! { fn view(&self) -> &str { panic!() } },
-        shown_term! { fn view(&self) -> Option<View> { panic!() } },
-        shown_term! { fn view(&mut self, _: usize) { panic!() } },
+        shown_view! {},
+        shown_view! { fn view(&self) -> &str { panic!() } },
+        shown_view! { fn view(&self) -> Option<View> { panic!() } },
+        shown_view! { fn view(&mut self, _: usize) { panic!() } },
+        shown_view! { fn view(&self) -> Status { panic!() } },
+        shown_view! { fn view(&self) -> Option<Status> { panic!() } },
+        shown_view! { fn view(&self) -> Option<own::View> { Some(own::View { term: 3 }) } },
     ] {
         assert_eq!(other, None);
     }

@@ -16,6 +16,8 @@ use crate::scenario::{
 };
 use crate::{Cluster, Node, finding, ms, note_result};
 #[doc(hidden)]
+#[doc(hidden)]
+pub use raft_view::{IgnoresView, ReadsView, ViewCall};
 pub use raft_view::{RaftView, ReadRaft};
 
 /// How long a clerk may need to find a server.

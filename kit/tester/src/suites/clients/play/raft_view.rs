@@ -1,5 +1,9 @@
 //! Draws the Raft below a key/value server, if the server has the optional method `shown_raft`.
 
+use std::any::type_name;
+use std::fmt::Debug;
+use std::marker::PhantomData;
+
 use crate::Node;
 use crate::scenario::{Entry, Party, Status};
 
@@ -24,49 +28,87 @@ pub struct RaftView {
 /// Returns a [`ReadRaft`] for the [`node!`](crate::node!) of a server type.
 ///
 /// A lab may rename or drop its dependency `raft`, so the type of its Raft comes from `shown_raft`.
-/// As in [`optional!`](crate::optional!), `view` counts only if its result has the expected size.
 #[doc(hidden)]
 #[macro_export]
 macro_rules! read_raft {
     ($type:ty) => {
         |node| {
+            #[allow(unused_imports, reason = "only one of them applies")]
+            use $crate::clients::play::{IgnoresView as _, ReadsView as _, ViewCall};
+
+            #[allow(dead_code, reason = "the method of the Raft takes precedence")]
+            trait Missing {
+                fn view(&self) {}
+            }
+            impl<T> Missing for T {}
+
             let server = node.watch().pop()?.upgrade()?.downcast::<$type>().ok()?;
+            let peer = $crate::optional!(shown_raft as peer, $type, &server)?;
             // `view` may take `self: &Arc<Self>` or `&self`.
-            $crate::read_raft!($type, &server, ::std::convert::identity)
-                .or_else(|| $crate::read_raft!($type, &server, ::std::sync::Arc::as_ref))
+            ViewCall::new(|| peer.view())
+                .read()
+                .or_else(|| ViewCall::new(|| ::std::sync::Arc::as_ref(peer).view()).read())
         }
     };
-    ($type:ty, $server:expr, $receiver:path) => {{
-        use $crate::clients::play::RaftView;
-
-        #[allow(dead_code, reason = "the method of the Raft takes precedence")]
-        trait Missing {
-            fn view(&self) -> Option<RaftView> {
-                None
-            }
-        }
-        impl<T> Missing for T {}
-
-        const HAS_VIEW: bool = size_of::<Option<Option<RaftView>>>()
-            == $crate::optional::size_of_result(&|server: &'static ::std::sync::Arc<$type>| {
-                Some($receiver($crate::optional!(shown_raft as peer, $type, server)?).view())
-            });
-        $crate::optional!(shown_raft as peer, $type, $server).and_then(|peer| {
-            let view = $crate::optional::If::<HAS_VIEW>::then($receiver(peer)).view()?;
-            Some(RaftView {
-                term: view.term,
-                voted_for: view.voted_for,
-                is_leader: view.is_leader,
-                snapshot_index: view.snapshot_index,
-                snapshot_term: view.snapshot_term,
-                terms: view.terms,
-                commit_index: view.commit_index,
-            })
-        })
-    }};
 }
 
+/// A call of a Raft's `view`, which is made only if it returns an `Option<View>`. An older Raft may
+/// have its own method of that name, which returns something else, or waits for a lock.
+///
+/// As in [`optional!`](crate::optional!), a `self` method whose bounds hold wins over a `&self` one.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct ViewCall<F, Output>(F, PhantomData<Output>);
+
+impl<F: FnOnce() -> Output, Output> ViewCall<F, Output> {
+    pub fn new(view: F) -> Self {
+        ViewCall(view, PhantomData)
+    }
+}
+
+#[doc(hidden)]
+pub trait ReadsView {
+    fn read(self) -> Option<RaftView>;
+}
+
+impl<F: FnOnce() -> Option<V>, V: Debug> ReadsView for ViewCall<F, Option<V>> {
+    fn read(self) -> Option<RaftView> {
+        if !type_name::<V>().ends_with("::View") {
+            return None;
+        }
+        // No bound can require a field, so `view.term` would not compile with every `V`.
+        RaftView::parse(&format!("{:?}", self.0()?))
+    }
+}
+
+#[doc(hidden)]
+pub trait IgnoresView {
+    fn read(&self) -> Option<RaftView> {
+        None
+    }
+}
+
+impl<F, Output> IgnoresView for ViewCall<F, Output> {}
+
 impl RaftView {
+    /// Reads the derived `Debug` text of a `View`. Returns `None` if it has different fields.
+    fn parse(text: &str) -> Option<Self> {
+        let fields = record::description::fields(text);
+        let field = |name: &str| Some(fields.iter().find(|field| field.0 == name)?.1);
+        let number = |name: &str| field(name)?.parse().ok();
+        let terms = record::description::children(field("terms")?);
+        let vote = record::description::children(field("voted_for")?);
+        Some(RaftView {
+            term: number("term")?,
+            voted_for: vote.first().and_then(|(_, server)| server.parse().ok()),
+            is_leader: field("is_leader")?.parse().ok()?,
+            snapshot_index: number("snapshot_index")?,
+            snapshot_term: number("snapshot_term")?,
+            terms: terms.iter().map(|(_, term)| term.parse().ok()).collect::<Option<_>>()?,
+            commit_index: number("commit_index")?,
+        })
+    }
+
     /// Sets a party's term, role and log. `applied` is the last index that its service has applied.
     pub(super) fn paint(&self, party: &mut Party, applied: u64) {
         party.epoch = Some(self.term);
