@@ -114,6 +114,7 @@ script!(a_grown_log_is_still_older: FIRST, "S2 T2 v2; S2 T2 v2 [1]; S1 T2 v2 [1,
 script!(a_log_of_a_later_term_does_not_count: FIRST, "S2 T2 v2; S2 T3; S2 T3 [1,1]; S1 T2 v2 [1,1]" => "S1 breaks rule 7 of", "ends with entry 0 of term 0");
 script!(a_leader_stays_in_a_later_term: FIRST, "S2 T2 v2; S0 T2 L [1,1]" => "S0, the leader of term 1, enters term 2 and still leads (rule 4)");
 script!(an_earlier_vote_counts: "S0 T1 v0; S1 T1 v0; S0 T2 v0; S0 T2 v0 L" => "nobody except S0 has voted");
+script!(the_own_vote_is_missing: "S0 T1; S1 T1 v0; S0 T1 L" => "its own vote is missing, and nobody except S1 has voted");
 script!(a_vote_is_lost: "S0 T1 v0; S1 T1 v0; S1 restart T1" => "S1 breaks rule 1 of book/src/labs/raft-2c");
 script!(an_entry_is_lost: FIRST, "S1 restart T1 v0 [1]" => "without entry 2 of term 1, which it has confirmed");
 script!(a_leader_removes: FIRST, "S0 T1 v0 L [1]" => "entry 2 of term 1 while it leads");

@@ -183,11 +183,11 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
     let false_vote = reply
         .filter(|reply| is_behind || reply.after().voted_for.is_none())
         .map(|reply| reply.broke("this handler may have granted a vote that it has not stored"));
-    let broken = step.broke(match voters.is_empty() {
-        true => format!("it leads term {term}, in which nobody has voted for it"),
-        false => {
-            format!("it leads term {term}, but nobody except {} has voted for it", names(&voters))
-        }
+    let broken = step.broke(if voters.is_empty() {
+        format!("it leads term {term}, in which nobody has voted for it")
+    } else {
+        let own = if voters.contains(&me) { "" } else { "its own vote is missing, and " };
+        format!("it leads term {term}, but {own}nobody except {} has voted for it", names(&voters))
     });
     Err(broken.or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
 }
