@@ -1,6 +1,6 @@
 //! The generic test, which most tests run with different parameters.
 //!
-//! Ported from `kvraft1/test.go` of MIT 6.5840, 2025 and 2026. What differs: one thread
+//! Ported from `kvraft1/kvraft_test.go` of MIT 6.5840, 2025 and 2026. What differs: one thread
 //! starts the clients and the partitions. The steps and their order are the same.
 
 use labrt::thread::sleep;

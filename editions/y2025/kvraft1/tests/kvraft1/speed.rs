@@ -1,6 +1,6 @@
 //! Tests the latency of sequential puts.
 //!
-//! Ported from `kvraft1/test.go` of MIT 6.5840, 2025 and 2026. What differs: in 2025
+//! Ported from `kvraft1/kvraft_test.go` of MIT 6.5840, 2025 and 2026. What differs: in 2025
 //! there is no limit for a single put. In 2026 a put of 500 ms ends the process, because
 //! the statistics have no room for it. Here such a put fails the test. In virtual time the
 //! limit for all puts also holds for the CPU time of the run.
