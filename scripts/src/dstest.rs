@@ -53,6 +53,7 @@ mod scheduler;
 mod table;
 
 use std::hash::{BuildHasher, Hasher, RandomState};
+use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::SystemTime;
@@ -239,6 +240,11 @@ fn print_results(results: &Results, timing: bool, coverage: bool, colours: Colou
         progress::print_line(&coverage::format_tables(&results.tests));
     }
     progress::print_line(&table::summary(results));
+    let columns = if std::io::stdout().is_terminal() { printing::columns() } else { usize::MAX };
+    for warned in results.warnings() {
+        let text = warned.format("", columns);
+        progress::print_line(&format!("\n{}", colours.yellow(text.trim_end())));
+    }
     for group in table::format_failure_groups(results, colours) {
         progress::print_line(&format!("\n{group}"));
     }

@@ -9,6 +9,7 @@ use std::time::SystemTime;
 use record::FailureKind;
 use record::batch::{self, Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
+use record::warning::WarnedRuns;
 
 use crate::cargo::BuildDirs;
 use crate::runner::names::needs_real_clock;
@@ -25,6 +26,7 @@ pub(crate) struct TestHistory {
     pub(crate) runs: u64,
     pub(crate) failed: u64,
     pub(crate) undecided_checks: u64,
+    pub(crate) warnings: Vec<WarnedRuns>,
     /// The mean duration of a run in virtual seconds.
     pub(crate) virtual_s: f64,
     /// The mean number of requests in a run.
@@ -165,6 +167,9 @@ impl TestHistory {
         self.runs = self.runs.saturating_add(batch.runs);
         self.failed = self.failed.saturating_add(batch.failed);
         self.undecided_checks = self.undecided_checks.saturating_add(batch.unknown);
+        for warned in &batch.warnings {
+            warned.add_to(&mut self.warnings);
+        }
         let share = batch.runs as f64 / self.runs as f64;
         self.virtual_s += (batch.virtual_s.mean - self.virtual_s) * share;
         self.rpcs += (batch.rpcs.mean - self.rpcs) * share;

@@ -50,6 +50,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use record::line::{self, Coverage};
+use record::warning::WarnedRuns;
 use tempfile::TempDir;
 
 use process::{ExitInfo, Process};
@@ -138,6 +139,8 @@ pub(crate) struct Metrics {
     /// The number of injected server faults.
     pub(crate) faults: u64,
     pub(crate) undecided_checks: u64,
+    /// The most serious warning that the tester has printed.
+    pub(crate) warning: Option<WarnedRuns>,
     /// The hash of the trace.
     pub(crate) hash: String,
     /// The run's faults from systematic fault injection, as a value of `LAB_EDITS`.

@@ -11,6 +11,7 @@ use std::time::SystemTime;
 use serde::{Deserialize, Serialize};
 
 use crate::code::Code;
+use crate::warning::WarnedRuns;
 use crate::{Diagnosis, FailureKind, Finding, earlier};
 #[doc(hidden)]
 pub use store::{load, save};
@@ -59,6 +60,10 @@ pub struct Batch {
     /// Checks without a result.
     #[serde(default)]
     pub unknown: u64,
+    /// The runs that have passed with a warning.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<WarnedRuns>,
     /// Lab seconds per run.
     pub virtual_s: Mean,
     /// Requests per run.
@@ -108,6 +113,7 @@ impl Batch {
             runs: 0,
             failed: 0,
             unknown: 0,
+            warnings: Vec::new(),
             virtual_s: Mean::default(),
             rpcs: Mean::default(),
             failures: Vec::new(),

@@ -214,7 +214,9 @@ impl<'a> Batch<'a> {
         state.runs_left -= runs.len() as u64;
         let mut finished = Vec::new();
         for run in runs {
-            state.results.tests[chunk.test].add_run(run);
+            let tally = &mut state.results.tests[chunk.test];
+            tally.add_run(run);
+            tally.add_warning(&self.tests[chunk.test], run, self.replay);
             if run.failure.is_some() || self.options.archive {
                 finished.push(FinishedRun { run: run.clone(), number: state.results.runs() });
             }

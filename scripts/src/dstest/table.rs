@@ -21,6 +21,7 @@ const NO_VALUE: &str = "-";
 /// Columns that the course's script does not have.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Column {
+    Warnings,
     Undecided,
     FailureRate,
     VirtualTime,
@@ -47,6 +48,9 @@ fn fit_table(results: &Results, timing: bool, colours: Colours, terminal: Option
     }
     if results.tests.iter().any(|tally| tally.unknown > 0) {
         extras.insert(0, Column::Undecided);
+    }
+    if results.tests.iter().any(|tally| tally.warned_runs() > 0) {
+        extras.insert(0, Column::Warnings);
     }
     loop {
         let text = build_table(results, &extras, timing, colours).to_string();
@@ -79,6 +83,7 @@ fn build_table(results: &Results, extras: &[Column], timing: bool, colours: Colo
 impl Column {
     fn title(self) -> &'static str {
         match self {
+            Column::Warnings => "Warnings",
             Column::Undecided => "Undecided",
             Column::FailureRate => "Rate % (95 %)",
             Column::VirtualTime => "Virtual s",
@@ -89,6 +94,7 @@ impl Column {
 
     fn cell_text(self, tally: &Tally) -> String {
         let figure = match self {
+            Column::Warnings => Some(tally.warned_runs().to_string()),
             Column::Undecided => Some(tally.unknown.to_string()),
             Column::FailureRate => Some(format_failure_rate(tally)),
             Column::VirtualTime if tally.clock == Some(Clock::Real) => None,
@@ -109,7 +115,7 @@ fn name_cell(label: &str, tally: &Tally, colours: Colours) -> Cell {
     let name = Cell::new(escaped(label));
     match (colours.is_enabled(), tally.failed) {
         (false, _) => name,
-        (true, 0) if tally.unknown > 0 => name.fg(Color::Yellow),
+        (true, 0) if tally.unknown > 0 || tally.warned_runs() > 0 => name.fg(Color::Yellow),
         (true, 0) => name.fg(Color::Green),
         (true, _) => name.fg(Color::Red),
     }

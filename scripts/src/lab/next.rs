@@ -319,6 +319,7 @@ impl<'a> TestRound<'a> {
             *can_batch_seeds = outcome.is_batchable;
             for mut run in outcome.runs {
                 results.tests[0].add_run(&run);
+                results.tests[0].add_warning(test, &run, &replay);
                 let Some(failure) = &mut run.failure else { continue };
                 if *is_missing {
                     failure.message = "it is not in the test binary".to_owned();

@@ -14,6 +14,7 @@ fn batch_from_tally(tally: &Tally, began: SystemTime) -> Batch {
     batch.runs = tally.runs;
     batch.failed = tally.failed;
     batch.unknown = tally.unknown;
+    batch.warnings.clone_from(&tally.warnings);
     batch.virtual_s.mean = tally.virtual_s.mean();
     batch.rpcs.mean = tally.rpcs.mean();
     if let Some(FailureRecord { seed, message, place, replay, finding, .. }) =

@@ -57,6 +57,9 @@ fn case_with_status(tally: &Tally, status: TestCaseStatus) -> TestCase {
     if let Some(note) = describe_undecided([tally]) {
         case.add_property(("unknown", &*tally.unknown.to_string())).set_system_out(note);
     }
+    if tally.warned_runs() > 0 {
+        case.add_property(("warnings", &*tally.warned_runs().to_string()));
+    }
     case
 }
 

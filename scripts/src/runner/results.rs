@@ -10,6 +10,7 @@ mod tests;
 mod validation;
 
 use anyhow::{Result, bail};
+use record::warning::WarnedRuns;
 use serde::{Deserialize, Serialize};
 
 use super::Clock;
@@ -50,6 +51,15 @@ impl Results {
 
     pub(crate) fn failed(&self) -> u64 {
         total(&self.tests, |tally| tally.failed)
+    }
+
+    /// Returns the runs of all tests that have passed with a warning.
+    pub(crate) fn warnings(&self) -> Vec<WarnedRuns> {
+        let mut all = Vec::new();
+        for warned in self.tests.iter().flat_map(|tally| &tally.warnings) {
+            warned.add_to(&mut all);
+        }
+        all
     }
 
     /// Adds the results of another batch. Returns the number of runs that both have.

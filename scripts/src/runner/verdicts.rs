@@ -88,6 +88,9 @@ impl FinishedProcess<'_> {
         metrics.counts_rpcs |= !line.uncounted;
         metrics.faults = metrics.faults.saturating_add(line.faults);
         metrics.undecided_checks = metrics.undecided_checks.saturating_add(line.unknown);
+        if metrics.warning.as_ref().is_none_or(|known| !known.is_broken_rule) {
+            metrics.warning = line.warning.or(metrics.warning.take());
+        }
         metrics.clock = line.clock;
         metrics.peers = line.peers;
         metrics.hash = line.hash;

@@ -30,6 +30,34 @@ fn undecided_checks_are_named_after_a_batch_and_after_a_merge() {
 }
 
 #[test]
+fn runs_with_a_warning_are_counted_after_a_batch_and_after_a_merge() {
+    let sandbox = Sandbox::new();
+    let run = |arguments| {
+        ChildOutput::new(sandbox.dstest(arguments).env("HAS_WARNINGS", "1").output().unwrap())
+    };
+    let batch = run("-n 20 --seed-start 1 passes_2A --json 1.json");
+    run("-n 10 --seed-start 21 passes_2A --json 2.json");
+    let merged = sandbox.bare_command("merge 2.json 1.json --junit 1.xml").output().unwrap();
+    for (output, rules, others) in [(batch, 2, 17), (ChildOutput::new(merged), 3, 26)] {
+        output.assert(
+            0,
+            &[
+                "0 failed",
+                &format!(
+                    "warning: {rules} runs passed with a broken rule\n    seed 0x8: wrong step 8\n"
+                ),
+                "\n    LAB_SEED=0x8 cargo test ",
+                &format!(
+                    "warning: {others} runs passed with a warning\n    seed 0x2: wrong step 2\n"
+                ),
+            ],
+        );
+        assert_eq!(output.row("passes_2A")[4], (rules + others).to_string());
+    }
+    assert!(sandbox.read("1.xml").contains(r#"<property name="warnings" value="29""#));
+}
+
+#[test]
 fn an_unwritable_folder_loses_only_the_logs() {
     let sandbox = Sandbox::new();
     std::fs::write(sandbox.path("out"), "no folder").unwrap();

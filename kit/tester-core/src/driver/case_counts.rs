@@ -46,7 +46,7 @@ impl CaseCounts {
             self.all,
             self.reasons()
         );
-        (2 * self.whole() < self.all).then(|| Warning { subject: subject.to_owned(), text })
+        (2 * self.whole() < self.all).then(|| Warning::new(subject.to_owned(), text))
     }
 
     /// Panics if fewer cases are whole than [`MIN_SHARES_VAR`] demands of this package.

@@ -107,6 +107,26 @@ fn a_test_of_the_course_only_warns_2A() {
 }
 
 #[test]
+fn a_broken_rule_is_repeated_after_the_last_run_2A() {
+    let child = ChildTest::new().env("LAB_RUNS", "3");
+    let Some(output) = run_writes(child, READ_VIEW, &[5, 3], false) else { return };
+    assert!(output.passed());
+    let (_, end) = output.stderr.split_once("summary test=").expect("a batch has a summary");
+    let warning = format!("warning: 3 runs passed with a broken rule\n    seed 0x2a: {VIOLATION}");
+    assert!(end.contains(&warning) && end.contains("\n    LAB_SEED=0x2a "), "{end}");
+}
+
+#[test]
+fn the_report_for_tools_has_a_broken_rule_2A() {
+    let report = tempfile::NamedTempFile::new().unwrap();
+    let child = ChildTest::new().env("LAB_REPORT", report.path());
+    let Some(_) = run_writes(child, READ_VIEW, &[5, 3], false) else { return };
+    let line = record::line::read(report.path(), None).remove(0).unwrap();
+    let warned = line.warning.expect("the run has a warning");
+    assert!(warned.is_broken_rule && warned.text.starts_with(VIOLATION), "{warned:?}");
+}
+
+#[test]
 fn violation_precedes_a_later_failure_2A() {
     let Some(output) = run_writes(ChildTest::new(), READ_VIEW, &[5, 3], true) else { return };
     let (_, report) = output.stderr.split_once("--- FAIL").expect("the test fails");

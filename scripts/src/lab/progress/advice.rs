@@ -5,6 +5,7 @@ use std::fmt::Write;
 use handout::course::Lab;
 use printing::escaped;
 use record::batch::{Failure, MANY_SEEDS};
+use record::warning::WarnedRuns;
 use record::{FailureKind, name};
 
 use super::next_step::failures;
@@ -23,7 +24,8 @@ const MAX_SHOWN_FAILURES: usize = 5;
 impl Progress {
     /// Returns the text for the next step, after some notes.
     pub(in crate::lab) fn advice(&self) -> String {
-        let notes: String = self.parts.iter().filter_map(Part::undecided_note).collect();
+        let mut notes: String = self.parts.iter().filter_map(Part::undecided_note).collect();
+        notes += &self.warning_notes(|warned| warned.is_broken_rule);
         let step = self.next_step();
         let (lab, text) = match &step {
             Step::Part(part) => (Some(part.lab), part_advice(part, &step.failures())),
@@ -32,6 +34,25 @@ impl Progress {
             Step::AllDone => (None, self.all_done_message()),
         };
         notes + &self.earlier_failure_notes(lab) + &text
+    }
+
+    /// Returns a note for each lab whose runs have passed with a warning of the selected kind. All
+    /// tests count, including those without points.
+    pub(super) fn warning_notes(&self, is_selected: fn(&WarnedRuns) -> bool) -> String {
+        let mut text = String::new();
+        for part in first_parts(&self.parts) {
+            let (mut present, mut outdated) = (Vec::new(), Vec::new());
+            for test in part.tests_with_runs(|_| true, self) {
+                for warned in test.warnings.iter().filter(|it| is_selected(it)) {
+                    warned.add_to(if test.is_outdated { &mut outdated } else { &mut present });
+                }
+            }
+            let when = if present.is_empty() { " before your last change" } else { "" };
+            if let Some(warned) = present.first().or(outdated.first()) {
+                text += &warned.format(&format!(" in {}{when}", part.package), printing::columns());
+            }
+        }
+        text
     }
 
     fn all_done_message(&self) -> String {

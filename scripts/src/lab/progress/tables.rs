@@ -31,6 +31,8 @@ pub(super) fn status_table(progress: &Progress) -> String {
     }
     text.push_str("\ntime and RPCs: x 2.0 is twice as much as a solution in Go needs\n");
     text.push_str("_X: the torture tests, as far as you have run them\n");
+    // The advice has the broken rules. Other warnings would only distract from the next step there.
+    text += &progress.warning_notes(|warned| !warned.is_broken_rule);
     text + &progress.advice()
 }
 
@@ -64,8 +66,12 @@ pub(super) fn points_table(parts: &[Part]) -> String {
 }
 
 impl Part {
-    /// Returns the selected tests of this lab that the student has run, as another part.
-    fn extra_row(&self, tag: &str, is_selected: fn(&Test) -> bool, progress: &Progress) -> Part {
+    /// Returns the selected tests of this lab that the student has run.
+    pub(super) fn tests_with_runs(
+        &self,
+        is_selected: fn(&Test) -> bool,
+        progress: &Progress,
+    ) -> Vec<TestHistory> {
         let Progress { batches, sources, .. } = progress;
         let in_lab = batches.iter().filter(|batch| batch.package == self.package);
         let mut by_test: BTreeMap<&str, Vec<&Batch>> = BTreeMap::new();
@@ -77,11 +83,16 @@ impl Part {
         let total = |(test, own): (&str, _)| {
             TestHistory::new(test.to_owned(), own, |it| sources.has(it, &self.folders))
         };
+        by_test.into_iter().map(total).collect()
+    }
+
+    /// Returns those tests as another part.
+    fn extra_row(&self, tag: &str, is_selected: fn(&Test) -> bool, progress: &Progress) -> Part {
         Part {
             package: self.package.clone(),
             tag: tag.to_owned(),
             chapter: self.chapter.clone(),
-            tests: by_test.into_iter().map(total).collect(),
+            tests: self.tests_with_runs(is_selected, progress),
             points: Vec::new(),
             twins: Vec::new(),
             failing_torture: Vec::new(),

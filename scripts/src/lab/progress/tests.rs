@@ -4,6 +4,7 @@ use std::fs;
 use std::time::{Duration, SystemTime};
 
 use record::batch::Failure;
+use record::warning::WarnedRuns;
 
 use super::tables::{points_table, status_table};
 use super::*;
@@ -39,6 +40,34 @@ fn the_failure_of_a_replaced_test_leaves_the_status() {
     let table = status_table(&progress);
     let row = table.lines().find(|row| row.starts_with("raft _X")).unwrap();
     assert!(row.contains("1 of 1") && !row.contains("of 2"), "{row}");
+}
+
+#[test]
+fn the_status_counts_the_runs_that_pass_with_a_warning() {
+    let warned = |test, is_broken_rule, seed: &str| {
+        let mut batch = one_run("raft", test, None);
+        let (text, replay) = (format!("wrong in {test}"), format!("repeat {seed}"));
+        batch.warnings.push(WarnedRuns {
+            is_broken_rule,
+            runs: 1,
+            seed: seed.into(),
+            text,
+            replay,
+        });
+        batch
+    };
+    let batches = [
+        warned("backup_2B", true, "0x10"),
+        warned("rejoin_2B", true, "0x9"),
+        warned("split_vote_X", false, "0x1"),
+    ];
+    let progress = progress(&Handout::of_all_labs(), &handout::kit().unwrap(), &batches);
+    let rule = "warning: 2 runs passed with a broken rule in raft\n    \
+                seed 0x9: wrong in rejoin_2B\n    repeat 0x9\n";
+    let other = "warning: 1 run passed with a warning in raft\n";
+    let (status, advice) = (status_table(&progress), progress.advice());
+    assert!(status.contains(rule) && status.contains(other), "{status}");
+    assert!(advice.contains(rule) && !advice.contains(other), "{advice}");
 }
 
 #[test]

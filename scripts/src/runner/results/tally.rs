@@ -1,6 +1,7 @@
 //! Counts and measures the runs of one test.
 
 use record::line::Coverage;
+use record::warning::WarnedRuns;
 use serde::{Deserialize, Serialize};
 
 use super::FailureRecord;
@@ -8,6 +9,7 @@ use crate::go_times;
 use crate::plural::pluralize;
 use crate::runner::merge::RangeSet;
 use crate::runner::process::ExitInfo;
+use crate::runner::replay::CommandBuilder;
 use crate::runner::statistics::{Moments, wilson_interval};
 use crate::runner::workspace::Test;
 use crate::runner::{Clock, Run};
@@ -40,6 +42,9 @@ pub(crate) struct Tally {
     /// The number of inconclusive checks.
     #[serde(default)]
     pub(crate) unknown: u64,
+    /// The runs that have passed with a warning.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) warnings: Vec<WarnedRuns>,
     /// In how many runs each kind of fault and each situation happened.
     #[serde(default, skip_serializing_if = "Coverage::is_empty")]
     pub(crate) coverage: Coverage<u64>,
@@ -89,6 +94,16 @@ impl Tally {
         }
     }
 
+    /// Counts the warning of a passed run, if it has one. The grader does not call this, because a
+    /// warning would give a secret seed away.
+    pub(crate) fn add_warning(&mut self, test: &Test, run: &Run, commands: &CommandBuilder) {
+        let warning = run.metrics.as_ref().and_then(|metrics| metrics.warning.clone());
+        if let Some(warning) = warning.filter(|_| run.failure.is_none()) {
+            let replay = commands.for_run(test, run.seed).line();
+            WarnedRuns { replay, ..warning }.add_to(&mut self.warnings);
+        }
+    }
+
     /// Adds the time that a process used.
     pub(crate) fn add_process(&mut self, exit: &ExitInfo) {
         self.processes.real_s += exit.wall_time.as_secs_f64();
@@ -113,11 +128,18 @@ impl Tally {
         self.virtual_s.merge(&other.virtual_s);
         self.rpcs.merge(&other.rpcs);
         self.unknown += other.unknown;
+        for warned in &other.warnings {
+            warned.add_to(&mut self.warnings);
+        }
         self.coverage.add(&other.coverage);
         self.processes.real_s += other.processes.real_s;
         self.processes.user_s += other.processes.user_s;
         self.processes.system_s += other.processes.system_s;
         self.failures.extend(other.failures);
+    }
+
+    pub(crate) fn warned_runs(&self) -> u64 {
+        self.warnings.iter().map(|warned| warned.runs).fold(0, u64::saturating_add)
     }
 
     pub(crate) fn failure_rate(&self) -> f64 {

@@ -38,7 +38,8 @@ impl Tally {
         }
         let counts = [*runs, *unknown].into_iter().chain(moments.map(|one| one.count()));
         let amounts = moments.into_iter().flat_map(|one| [one.mean(), one.deviation()]).chain(used);
-        let is_too_large = counts.max() > Some(MAX_COUNT) || self.coverage.most() > *runs;
+        let is_too_large =
+            counts.max() > Some(MAX_COUNT) || self.coverage.most().max(self.warned_runs()) > *runs;
         if is_too_large || !amounts.into_iter().all(is_in_range) {
             bail!(RANGE_ERROR);
         }

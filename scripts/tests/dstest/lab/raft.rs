@@ -57,11 +57,19 @@ fn report(test: &str, seed: u64, verdict: &Verdict) {
     // This test's trace hash depends on the process, so its replay gets a different hash.
     let hash = if test == "depends_on_more_2C" { std::process::id() } else { 0 };
     let unknown = u8::from(test == "gives_up_2026");
+    let warning = match std::env::var("HAS_WARNINGS") {
+        Ok(_) if seed > 1 => format!(
+            ",\"warning\":{{\"is_broken_rule\":{},\"runs\":1,\"seed\":\"{seed:#x}\",\
+             \"text\":\"wrong step {seed}\",\"replay\":\"\"}}",
+            seed % 8 == 0
+        ),
+        _ => String::new(),
+    };
     let clock = if test == "insists_on_real_time" { ",\"clock\":\"real\"" } else { "" };
     let line = format!(
         "{{\"test\":\"{test}\",\"seed\":\"{seed:#x}\",\"verdict\":\"{word}\",\"virtual_s\":2.5,\
          \"cpu_s\":0.001,\"rpcs\":40,\"bytes\":99,\"ops\":1,\"panic\":{panic},\"place\":{place},\
-         \"unknown\":{unknown}{clock},\"hash\":\"{hash:#018x}\"}}\n"
+         \"unknown\":{unknown}{warning}{clock},\"hash\":\"{hash:#018x}\"}}\n"
     );
     // `STORED_LINE` holds a report line from an earlier release.
     let line = std::env::var("STORED_LINE").unwrap_or(line);
