@@ -85,6 +85,10 @@ impl Evidence {
         if self.started > PROCESSES {
             report += &format!("{} earlier workers are left out\n", self.started - PROCESSES);
         }
+        // The grader's folders are read-only, and a student could not open a copy there.
+        if tester::programs::is_graded() {
+            return report;
+        }
         match self.keep(shelf) {
             Ok(line) => report + &line,
             Err(error) => format!("{report}cannot keep the job in {}: {error}", shelf.display()),
