@@ -9,14 +9,14 @@ use crate::harness::reference;
 use crate::many::mem_many_appends;
 use crate::values::mem_put;
 
-/// More bytes than `mem_many_appends` allows.
-const TOO_MUCH: usize = 4 << 20;
+/// More bytes than `mem_put` and `mem_many_appends` allow.
+const TOO_MUCH: usize = 11 << 20;
 
 #[test]
 fn memory_of_an_earlier_test_does_not_count() {
     let body = || {
         test_alone("Test: a leak", |_| _ = black_box(vec![1_u8; TOO_MUCH].leak()));
-        test_alone("Test: after the leak", |ctx| mem_many_appends(ctx, reference()));
+        test_alone("Test: after the leak", |ctx| mem_put(ctx, reference()));
     };
     let Some(output) = ChildTest::new().run(body) else { return };
     assert!(output.passed(), "{}", output.stderr);
@@ -40,7 +40,7 @@ fn printed_text_does_not_count() {
     let body = || {
         test_alone("Test: printing", |ctx| {
             println!("{}", "x".repeat(TOO_MUCH));
-            mem_many_appends(ctx, reference());
+            mem_put(ctx, reference());
         });
     };
     let Some(output) = ChildTest::new().run(body) else { return };
