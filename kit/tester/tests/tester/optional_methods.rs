@@ -169,15 +169,13 @@ fn the_view_of_a_shown_raft_is_read_without_the_name_of_its_crate() {
         commit_index: u64,
     }
     fn leader() -> View {
-        let (voted_for, terms) = (Some(1), vec![3, 4]);
-        let (snapshot_index, snapshot_term) = (5, 2);
         View {
             term: 4,
-            voted_for,
+            voted_for: Some(1),
             is_leader: true,
-            snapshot_index,
-            snapshot_term,
-            terms,
+            snapshot_index: 5,
+            snapshot_term: 2,
+            terms: vec![3, 4],
             commit_index: 6,
         }
     }

@@ -46,7 +46,8 @@ fn the_failure_of_a_replaced_test_leaves_the_status() {
 fn the_status_counts_the_runs_that_pass_with_a_warning() {
     let warned = |test, is_broken_rule, seed: &str| {
         let mut batch = one_run("raft", test, None);
-        let (text, replay) = (format!("wrong in {test}"), format!("repeat {seed}"));
+        let text = format!("wrong in {test}");
+        let replay = format!("repeat {seed}");
         batch.warnings.push(WarnedRuns {
             is_broken_rule,
             runs: 1,
@@ -65,7 +66,8 @@ fn the_status_counts_the_runs_that_pass_with_a_warning() {
     let rule = "warning: 2 runs passed with a broken rule in raft\n    \
                 seed 0x9: wrong in rejoin_2B\n    repeat 0x9\n";
     let other = "warning: 1 run passed with a warning in raft\n";
-    let (status, advice) = (status_table(&progress), progress.advice());
+    let status = status_table(&progress);
+    let advice = progress.advice();
     assert!(status.contains(rule) && status.contains(other), "{status}");
     assert!(advice.contains(rule) && !advice.contains(other), "{advice}");
 }
