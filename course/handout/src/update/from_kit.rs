@@ -361,7 +361,8 @@ impl OldWorkspace<'_> {
         text
     }
 
-    /// Returns a warning for each lab that has a `view` method, but does not export `View`.
+    /// Returns a warning for each lab that has a `view` method, but does not export `View`, or keeps
+    /// it private.
     ///
     /// For example, a student copies `view` from the new skeleton into `raft.rs`, but keeps the old
     /// `lib.rs`. The tests then cannot read the view.
@@ -376,6 +377,12 @@ impl OldWorkspace<'_> {
             let root = item.path.with_file_name("lib.rs");
             let [own, exports] = [&item.path, &root]
                 .map(|path| fs::read_to_string(self.folder.join(path)).unwrap_or_default());
+            let has_private_view =
+                own.contains("struct View ") && !own.contains("pub struct View ");
+            if has_private_view && own.contains("pub fn view(") && item.path.starts_with("raft") {
+                text += "warning: the tests of a server with `shown_raft` compile only if the type \
+                         `View` in raft/src/raft.rs is `pub`\n";
+            }
             if own.contains(signature) && !exports.contains("View") && !exports.contains("::*") {
                 let root = links::to_slash(&root);
                 text +=

@@ -388,6 +388,12 @@ fn an_update_warns_about_an_unexported_view() {
     workspace.write("raft/src/lib.rs", "mod raft;\npub use raft::Raft;\n");
     let text = workspace.update("");
     assert!(text.ends_with("only if raft/src/lib.rs exports `View`\n"), "{text}");
+    assert!(!text.contains("shown_raft"), "{text}");
+
+    let raft = workspace.read("raft/src/raft.rs");
+    workspace.write("raft/src/raft.rs", &raft.replace("pub struct View", "pub(crate) struct View"));
+    let text = workspace.update("");
+    assert!(text.contains("only if the type `View` in raft/src/raft.rs is `pub`"), "{text}");
 }
 
 #[test]

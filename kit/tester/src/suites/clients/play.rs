@@ -16,9 +16,7 @@ use crate::scenario::{
 };
 use crate::{Cluster, Node, finding, ms, note_result};
 #[doc(hidden)]
-#[doc(hidden)]
-pub use raft_view::{IgnoresView, ReadsView, ViewCall};
-pub use raft_view::{RaftView, ReadRaft};
+pub use raft_view::{IgnoresView, RaftView, ReadRaft, ReadsView, ViewCall};
 
 /// How long a clerk may need to find a server.
 const SEARCH: Limit = Limit::Time(ms(10_000));
