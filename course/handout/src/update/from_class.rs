@@ -95,7 +95,7 @@ fn check_conflicts(workspace: &Path) -> Result<(), String> {
     let Some(repository) = full.ancestors().find(|folder| folder.join(".git").exists()) else {
         return Ok(());
     };
-    let unmerged = git::run(repository, ["ls-files", "--unmerged"], "")
+    let unmerged = git::run(repository, ["ls-files".as_ref(), "--unmerged".as_ref(), &*full], "")
         .map_err(|error| format!("cannot ask Git for unresolved conflicts: {error}"))?;
     match String::from_utf8_lossy(&unmerged).lines().find_map(|line| line.split_once('\t')) {
         Some((_, file)) => Err(format!(
@@ -143,7 +143,7 @@ fn describe_notes(plan: &Plan, class: &Record, command: &str) -> String {
             Note::LabTaken(lab) if class.is_solved(lab) => {
                 format!("{lab}: now has the class's solution.\n")
             }
-            Note::LabTaken(lab) => format!("{lab}: updated {files}\n"),
+            Note::LabTaken(lab) => format!("{lab}: took the class's version of {files}\n"),
             Note::LabKept(lab) if class.is_solved(lab) => format!(
                 "{lab}: kept your code. To replace it with the class's solution, commit it and run\n  \
                  {command} --take {lab}\n"

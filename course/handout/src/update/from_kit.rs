@@ -377,11 +377,11 @@ impl OldWorkspace<'_> {
             let root = item.path.with_file_name("lib.rs");
             let [own, exports] = [&item.path, &root]
                 .map(|path| fs::read_to_string(self.folder.join(path)).unwrap_or_default());
-            let has_private_view =
-                own.contains("struct View ") && !own.contains("pub struct View ");
-            if has_private_view && own.contains("pub fn view(") && item.path.starts_with("raft") {
-                text += "warning: the tests of a server with `shown_raft` compile only if the type \
-                         `View` in raft/src/raft.rs is `pub`\n";
+            if let Some(name) = private_view_type(&own).filter(|_| item.path.starts_with("raft")) {
+                text += &format!(
+                    "warning: the tests of a server with `shown_raft` compile only if the type \
+                     `{name}` in raft/src/raft.rs is `pub`\n"
+                );
             }
             if own.contains(signature) && !exports.contains("View") && !exports.contains("::*") {
                 let root = links::to_slash(&root);
@@ -458,6 +458,15 @@ impl OldWorkspace<'_> {
         let is_in_lab = |path: &&PathBuf| new.lab_at(path).map(|lab| lab.package) == lab;
         self.record.skeletons().filter(is_in_lab).any(|path| self.folder.join(path).exists())
     }
+}
+
+/// Returns the type that a public method `view` returns, if this source defines it without `pub`.
+fn private_view_type(source: &str) -> Option<&str> {
+    let (_, method) = source.split_once("pub fn view(")?;
+    let (_, result) = method.split('{').next()?.split_once("->")?;
+    let is_defined = |visibility, name| source.contains(&format!("{visibility}struct {name} "));
+    let mut names = result.split(|symbol: char| !symbol.is_alphanumeric());
+    names.find(|&name| is_defined("", name) && !is_defined("pub ", name))
 }
 
 /// Writes the kit's `Cargo.lock`, and lets Cargo prune it. If the result is the old file, that

@@ -36,10 +36,21 @@ fn unresolved_conflicts_are_refused() {
     }
     assert!(!student.try_git("pull --no-rebase").status.success());
     student.refuses("../class", "raft/src/raft.rs has an unresolved conflict");
-    // A workspace inside the student's repository.
-    class.git("clone . ../clone/labs");
-    let inner = Folder(student.0.join("labs"));
-    std::fs::remove_dir_all(inner.0.join(".git")).unwrap();
+
+    // The workspace is a subfolder of the repository.
+    let outer = Folder(student.0.with_file_name("outer"));
+    outer.write("notes", "");
+    class.git("clone . ../outer/labs");
+    std::fs::remove_dir_all(outer.0.join("labs/.git")).unwrap();
+    outer.git("init --initial-branch=first");
+    outer.commit();
+    for (command, text) in [("switch --create second", "one"), ("switch first", "other")] {
+        outer.git(command);
+        outer.write(&format!("labs/{RAFT}"), text);
+        outer.commit();
+    }
+    assert!(!outer.try_git("merge second").status.success());
+    let inner = Folder(outer.0.join("labs"));
     inner.refuses("../../class", "raft/src/raft.rs has an unresolved conflict");
 }
 
