@@ -1,6 +1,8 @@
 //! Checks that the tests catch broken servers, with helpful messages. Each test here
 //! has its own process.
 
+use std::path::Path;
+
 use tester::{ChildTest, caught};
 
 use crate::broken::{Mistake, broken};
@@ -50,8 +52,15 @@ fn course_allows_to_reject_some() {
 }
 
 #[test]
-fn course_of_2026_only_warns_of_blocked_callers() {
+fn blocked_callers_fail_the_course_of_2025_but_not_that_of_2026() {
     let body = || {
+        // The tester reads the year from the record of the workspace above the current folder.
+        let year = std::env::var("YEAR").unwrap();
+        let lab = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("year-{year}/rsm"));
+        std::fs::create_dir_all(&lab).unwrap();
+        std::fs::write(lab.with_file_name(".handout.json"), format!("{{\"year\": {year}}}"))
+            .unwrap();
+        std::env::set_current_dir(lab).unwrap();
         tester::test("Test: callers stay after a shutdown", |ctx| {
             let h = Harness::new(ctx, broken(Mistake::BlocksCallers), None);
             h.inc();
@@ -61,9 +70,11 @@ fn course_of_2026_only_warns_of_blocked_callers() {
             shut_down_under_load(ctx, &h);
         });
     };
-    let Some(output) = ChildTest::new().run(body) else { return };
-    assert!(output.passed(), "{}", output.stderr);
-    output.assert_contains(&["warning: 100 of 100 callers have not returned in 11s after `kill`"]);
+    for (year, passes) in [("2025", false), ("2026", true)] {
+        let Some(output) = ChildTest::new().env("YEAR", year).run(body) else { return };
+        assert_eq!(output.passed(), passes, "{year}: {}", output.stderr);
+        output.assert_contains(&["100 of 100 callers have not returned in 11s after `kill`"]);
+    }
 }
 
 caught!(never_snapshots, snapshot, broken(Mistake::NeverSnapshots), SEEDS, "logs were not trimmed");
