@@ -69,7 +69,10 @@ fn a_supplied_solution_accepts_more_fields_and_is_named_if_it_has_an_error() {
     let has_note = [more, renamed].map(|grade| grade["notes"].to_string().contains(note));
     assert_eq!(has_note, [false, true], "{report}");
     let problem = renamed["problems"]["kvraft1"].as_str().unwrap();
-    assert!(problem.starts_with("kvraft1 does not compile; the error is in our rsm"), "{problem}");
+    assert!(
+        problem.starts_with("kvraft1 does not compile, because our rsm does not fit"),
+        "{problem}"
+    );
 }
 
 #[test]

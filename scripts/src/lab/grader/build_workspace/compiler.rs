@@ -76,7 +76,9 @@ impl BuildWorkspace {
             (None, None) if messages.contains("could not compile") => {
                 let headline = match self.solution_with_error(&messages) {
                     Some(solved) => {
-                        format!("{name} does not compile; the error is in our {solved}")
+                        format!(
+                            "{name} does not compile, because our {solved} does not fit this code"
+                        )
                     }
                     None => restrictions::error_headline(&self.items, &name, &messages),
                 };
