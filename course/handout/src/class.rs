@@ -199,7 +199,8 @@ mod tests {
             let items = handout.items(kit).unwrap();
             assert_eq!(grep(&items, in_lab), "kit/originals/raft.toml raft/Cargo.toml", "{line}");
             let facade = grep(&items, "\nlog = { package = \"labstd-log\"");
-            assert_eq!(facade == "Cargo.toml", has_facade, "{line}");
+            let both = "Cargo.toml kit/originals/workspace.toml";
+            assert_eq!(facade, if has_facade { both } else { "" }, "{line}");
         }
         for other_name in ["dice = { package = 'rand' }", "real-rand.workspace = true"] {
             write(CRATES_TOML.as_ref(), format!("[dependencies]\n{other_name}").as_bytes());
