@@ -89,7 +89,8 @@ fn stable_part(output: &str) -> String {
     let start = output.find("--- FAIL").or(output.find("TODO ")).unwrap_or(0);
     let mut text = String::new();
     for line in output[start..].lines() {
-        if line.is_empty() || line.starts_with("test ") {
+        // On a busy machine, the tester's periodic status line may follow the report.
+        if line.is_empty() || line.starts_with("test ") || line.starts_with("still running ") {
             break;
         }
         let mut words = Vec::from_iter(line.split(' ').map(stable_word));
@@ -121,4 +122,14 @@ fn stable_word(word: &str) -> String {
         rest = column.trim_start_matches(is_digit);
     }
     format!("{file}{suffix}N{rest}")
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_status_line_is_not_part_of_a_report() {
+        let status = "still running after 70 s: a, FAILED with seed 0x1; the\n  replay is at 1 s\n";
+        let output = format!("{status}--- FAIL: a\n    two leaders\n{status}");
+        assert_eq!(super::stable_part(&output), "  --- FAIL: a\n      two leaders\n");
+    }
 }
