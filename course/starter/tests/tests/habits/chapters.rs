@@ -48,38 +48,45 @@ fn a_note_replaces_the_old_one_and_leaves_no_temporary_file() {
 }
 
 struct Search {
+    state: Mutex<State>,
+}
+
+struct State {
     product: String,
     prices: Vec<u32>,
 }
 
-fn ask_shops(search: &Arc<Mutex<Search>>, product: &str, ask: fn(usize, &str) -> Option<u32>) {
-    for shop in 0..3 {
-        let search = Arc::clone(search);
-        let product = product.to_owned();
-        thread::spawn(move || {
-            // The call can take seconds, so this thread does not hold the lock yet.
-            let Some(price) = ask(shop, &product) else { return };
-            let mut search = search.lock();
-            // During the call, the user may have chosen a different product.
-            if search.product == product {
-                search.prices.push(price);
-            }
-        });
+impl Search {
+    fn ask_shops(self: &Arc<Self>, state: &State, ask: fn(usize, &str) -> Option<u32>) {
+        for shop in 0..3 {
+            let search = Arc::clone(self);
+            let product = state.product.clone();
+            thread::spawn(move || {
+                // The call can take seconds, so this thread does not hold the lock yet.
+                let Some(price) = ask(shop, &product) else { return };
+                let mut state = search.state.lock();
+                // During the call, the user may have chosen a different product.
+                if state.product == product {
+                    state.prices.push(price);
+                }
+            });
+        }
     }
 }
 
 #[test]
 fn a_late_price_of_an_earlier_product_does_not_count() {
     test_in_virtual_time("Test: parallel calls", |_| {
-        let search = Arc::new(Mutex::new(Search { product: "tea".into(), prices: Vec::new() }));
-        ask_shops(&search, "tea", |shop, _| {
+        let state = Mutex::new(State { product: "tea".into(), prices: Vec::new() });
+        let search = Arc::new(Search { state });
+        search.ask_shops(&search.state.lock(), |shop, _| {
             thread::sleep(ms([300, 100, 100][shop]));
             Some(7)
         });
         thread::sleep(ms(150));
-        search.lock().product = "milk".into();
+        search.state.lock().product = "milk".into();
         thread::sleep(ms(500));
-        assert_eq!(search.lock().prices, [7, 7]);
+        assert_eq!(search.state.lock().prices, [7, 7]);
     });
 }
 

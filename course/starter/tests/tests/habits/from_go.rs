@@ -1,7 +1,7 @@
 //! The examples of the handbook's page "From Go to Rust".
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -246,31 +246,50 @@ labrpc::service! {
     }
 }
 
-/// Counts each ping, and adds the number of each finished task.
-struct Sum(Mutex<u64>);
+/// Counts each ping on a new thread, and adds the number of each finished task.
+struct Server {
+    this: Weak<Self>,
+    sum: Mutex<u64>,
+}
 
-impl TasksService for Sum {
+impl Server {
+    fn start_work(self: &Arc<Self>) {
+        let server = Arc::clone(self); // Copies the pointer, not the server.
+        thread::spawn(move || server.work()); // In Go: go s.work()
+    }
+
+    fn work(&self) {
+        *self.sum.lock() += 1;
+    }
+}
+
+impl TasksService for Server {
     fn next(&self) -> u64 {
-        *self.0.lock()
+        *self.sum.lock()
     }
 
     fn finish(&self, task: u64) {
-        *self.0.lock() += task;
+        *self.sum.lock() += task;
     }
 
     fn ping(&self) {
-        *self.0.lock() += 1;
+        self.this.upgrade().expect("the service holds an Arc").start_work();
     }
 }
 
 fn server() -> labrpc::Server {
-    labrpc::Server::new().with_service(tasks_service(Arc::new(Sum(Mutex::new(0)))))
+    let tasks = Arc::new_cyclic(|this| Server { this: this.clone(), sum: Mutex::new(0) });
+    labrpc::Server::new().with_service(tasks_service(tasks))
 }
 
 fn check_calls(client: &TasksClient) {
     assert_eq!(client.finish(&7), Some(()));
+    assert_eq!(client.next(), Some(7));
     assert_eq!(client.ping(), Some(()));
-    assert_eq!(client.next(), Some(8));
+    let deadline = Instant::now() + Duration::from_secs(10);
+    while client.next() != Some(8) {
+        assert!(Instant::now() < deadline, "the handler's thread has not counted the ping");
+    }
 }
 
 #[test]
