@@ -61,7 +61,7 @@ pub(crate) fn is_repo_root(folder: &Path) -> bool {
     folder.join("course/starter").is_dir()
 }
 
-fn launcher_root() -> Option<PathBuf> {
+pub(crate) fn launcher_root() -> Option<PathBuf> {
     std::env::var_os(WORKSPACE_VARIABLE).filter(|folder| !folder.is_empty()).map(PathBuf::from)
 }
 

@@ -6,9 +6,14 @@ use clap::{Parser, Subcommand};
 
 use crate::shared_options::{Explain, Play, Search};
 
-/// Shows the next step in the labs, explains failures, and grades the code of students.
+/// The `lab` of a student's workspace has no grader, and its help must fit a screen.
+const IS_FOR_STUDENTS: bool = !cfg!(feature = "grade");
+
+const HIDDEN_COMMANDS: &str = "For instructors: grade, check, merge, gradescope";
+
+/// Shows the next step in the labs, explains failures, and grades code.
 #[derive(Debug, Parser)]
-#[command(name = "lab", version)]
+#[command(name = "lab", version, after_help = IS_FOR_STUDENTS.then_some(HIDDEN_COMMANDS))]
 pub(super) struct Cli {
     #[command(subcommand)]
     pub(super) command: Subcommands,
@@ -18,11 +23,13 @@ pub(super) struct Cli {
 #[derive(Debug, Subcommand)]
 #[allow(clippy::large_enum_variant, reason = "a program has only one")]
 pub(super) enum Subcommands {
-    /// Show the state of each part of the labs: which tests have passed, and in how many
-    /// runs. The figures come from `cargo test` and from scripts/dstest.
+    /// Show which tests of each part have passed, and in how many runs.
+    ///
+    /// The figures come from `cargo test` and from scripts/dstest.
     Status,
-    /// Show the next step: what to read, and which command to run. After a finished part, first
-    /// run the torture tests that need no other part.
+    /// Show the next step: what to read, and which command to run.
+    ///
+    /// After a finished part, first run the torture tests that need no other part.
     ///
     /// A known failure of the present code comes first. A fix must pass 100 to 1,000 seeds. Tests
     /// that failed in every run of the same code probably had one bug, so they share 100 new seeds.
@@ -34,28 +41,30 @@ pub(super) enum Subcommands {
         #[arg(long)]
         skip: bool,
     },
-    /// Run the servers of a key/value lab as processes, with their data on the disk.
+    /// Run a key/value lab as processes, with their data on the disk.
     Cluster(super::cluster::Options),
-    /// Replay the last failure, and print the steps that contain some words.
+    /// Replay the last failure, and print the steps with some words.
     Grep(super::grep::Options),
-    /// Search for a short run with the same failure, and print its steps.
+    /// Find a short run with the same failure, and print its steps.
     Explain(Explain),
-    /// Play a scenario on your code: you run each clock and deliver each message.
+    /// Play a scenario: you run each clock and deliver each message.
     Play(Play),
     /// Search for a short scenario that breaks your Raft or Paxos.
     Search(Search),
     /// Grade the code of students with the tests of this repository.
+    #[command(hide = IS_FOR_STUDENTS)]
     Grade(Options),
-    /// Show the course's points for the tests that have passed with your present code.
+    /// Show the points for the tests that your present code has passed.
     Points,
-    /// Build your code as the grader will, and write the archive to hand in.
+    /// Build as the grader will, and write the archive to hand in.
     Submit {
         /// A part or a lab, such as 2A or raft.
         part: String,
     },
-    /// Take your class's new tests, tools and labs. Each lab that you have begun keeps your code.
+    /// Take your class's new tests, tools and labs, and keep your code.
     Update(super::update::Options),
     /// Check that the grader works on this machine, with the solutions of this repository.
+    #[command(hide = IS_FOR_STUDENTS)]
     Check {
         #[command(flatten)]
         rules: Rubric,
@@ -63,6 +72,7 @@ pub(super) enum Subcommands {
         host: SandboxArgs,
     },
     /// Join the JSON files of `lab grade --shard`, or write one in other formats.
+    #[command(hide = IS_FOR_STUDENTS)]
     Merge {
         /// The files that --json has written.
         #[arg(value_name = "FILES", required = true)]
@@ -71,6 +81,7 @@ pub(super) enum Subcommands {
         files: Outputs,
     },
     /// Write the archive of an autograder for Gradescope.
+    #[command(hide = IS_FOR_STUDENTS)]
     Gradescope(Gradescope),
 }
 
