@@ -3,12 +3,39 @@
 //! A test's name in Go has the same words as its name here: `TestFigure82C` is
 //! `figure_8_2C`. A filter is a part of such a name, and may have the tag of any year.
 
-use super::{TORTURE, leaf, part_tag};
+use super::{PATTERN_SIGNS, TORTURE, leaf, part_tag};
 
 /// Whether a filter is written like a name in Go: `Partition`, `Wc`, `Test4`.
 pub(super) fn is_go_name(filter: &str) -> bool {
     let mut pairs = filter.as_bytes().windows(2);
     pairs.any(|pair| pair[0].is_ascii_uppercase() && pair[1].is_ascii_lowercase())
+}
+
+/// Returns the alternatives of a simple regular expression: `3[AB]$` gives `3A` and `3B`. Of a text
+/// with a wildcard, such as `Test.*3A`, only the last word remains.
+pub(super) fn expand(pattern: &str) -> Vec<String> {
+    if let Some((before, rest)) = pattern.split_once(['[', '('])
+        && let Some((inner, after)) = rest.split_once([']', ')'])
+        && !before.contains('|')
+    {
+        let choices = match (pattern[before.len()..].starts_with('['), inner.as_bytes()) {
+            (true, &[first, b'-', last]) => {
+                Vec::from_iter((first..=last).map(|it| char::from(it).into()))
+            }
+            (true, _) => Vec::from_iter(inner.chars().map(String::from)),
+            (false, _) => Vec::from_iter(inner.split('|').map(String::from)),
+        };
+        let mut all =
+            Vec::from_iter(choices.iter().flat_map(|it| expand(&format!("{before}{it}{after}"))));
+        all.sort();
+        all.dedup();
+        return all;
+    }
+    if let Some((first, rest)) = pattern.split_once('|') {
+        return [expand(first), expand(rest)].concat();
+    }
+    let last_word = pattern.rsplit(PATTERN_SIGNS).find(|word| !word.is_empty());
+    Vec::from_iter(last_word.map(str::to_owned))
 }
 
 /// Reduces the path of a test to the form that Go and Rust share: `figure82c`.
