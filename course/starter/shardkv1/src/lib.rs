@@ -73,6 +73,7 @@
 #[allow(unused_imports)]
 #[macro_use]
 extern crate labstd as std;
+extern crate rand; // Makes the compiler suggest imports under this name.
 
 mod client;
 #[path = "../../../../editions/y2025/shardkv1/src/shardcfg.rs"]

@@ -30,6 +30,7 @@
 #[allow(unused_imports)]
 #[macro_use]
 extern crate labstd as std;
+extern crate rand; // Makes the compiler suggest imports under this name.
 
 use std::time::Duration;
 
