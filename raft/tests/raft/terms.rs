@@ -115,7 +115,9 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
         (now >= present && !(leads && is_late), describe(before))
     };
     if !is_right {
-        let what = format!("S{SENDER} has the wrong term or role after a reply to {call}");
+        let what = format!(
+            "either S{SENDER} mishandles a reply to {call}, or S{RECEIVER}'s reply lacks its term {reply}"
+        );
         let compared = if leads == led { "term" } else { "role" };
         let finding = tester::finding!(WrongResult { servers: [SENDER], compared });
         play.stage().mismatch_with(finding, &what, &expected, &describe(after));

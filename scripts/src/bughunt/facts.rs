@@ -20,6 +20,8 @@ struct Function {
     name: String,
     file: PathBuf,
     lines: RangeInclusive<usize>,
+    /// Its tokens as text.
+    body: String,
 }
 
 impl FunctionIndex {
@@ -39,7 +41,13 @@ impl FunctionIndex {
                 TokenTree::Group(body) if body.delimiter() == Delimiter::Brace => {
                     if let Some(name) = name.take() {
                         let lines = name.span().start().line..=body.span().end().line;
-                        self.0.push(Function { name: name.to_string(), file: file.into(), lines });
+                        let name = name.to_string();
+                        self.0.push(Function {
+                            name,
+                            file: file.into(),
+                            lines,
+                            body: body.to_string(),
+                        });
                     }
                     self.add_tokens(file, body.stream());
                 }
@@ -96,6 +104,19 @@ pub(super) fn has_fact(report: &str, fact: &Fact, functions: &FunctionIndex) -> 
         Occurrences::Never => count == 0,
         Occurrences::AtLeast(min) => count >= min,
     }
+}
+
+/// Returns whether a report says that a server breaks a rule, but cites no function with the bug.
+pub(super) fn accuses_other_code(report: &str, switch: &str, functions: &FunctionIndex) -> bool {
+    let is_accusation = |statement: &String| {
+        let server = statement.split_once(" breaks ").and_then(|(name, _)| name.strip_prefix('S'));
+        server.is_some_and(|number| number.parse::<u64>().is_ok())
+    };
+    let all = evidence(&statements(report));
+    let literal = format!("\"{switch}\"");
+    let mut buggy = functions.0.iter().filter(|function| function.body.contains(&literal));
+    all.iter().any(is_accusation)
+        && !buggy.any(|function| all.iter().any(|statement| function.is_cited_in(statement)))
 }
 
 /// Splits an output into its steps, table rows and sentences, and joins the rows of each.
@@ -164,6 +185,20 @@ mod tests {
 
     const SOURCE: &str =
         "trait A { fn vote(); }\nimpl B {\n fn vote() {\n  \"}\";\n }\n fn b() {}\n}";
+
+    #[test]
+    fn an_accusation_must_cite_the_function_with_the_bug() {
+        let mut functions = FunctionIndex::default();
+        let source = "fn send() { has_bug(\"a\"); }\nfn handle() { has_bug(\"ab\"); }";
+        functions.add_file(Path::new("raft.rs"), source).unwrap();
+        for (report, is_wrong) in [
+            ("  S1 breaks rule 7 of a.md\n  under the lock at raft.rs:2", true),
+            ("  S1 breaks rule 7 of a.md\n  under the lock at raft.rs:1", false),
+            ("  S1 either obeys a wrong request, or breaks rule 7\n  at raft.rs:2", false),
+        ] {
+            assert_eq!(accuses_other_code(report, "a", &functions), is_wrong, "{report}");
+        }
+    }
 
     #[test]
     fn a_fact_needs_whole_words_or_a_line_of_its_function() {

@@ -36,6 +36,8 @@ struct Scorer<'a> {
     complete_by_column: Vec<usize>,
     /// The reports that lack a fact, and are not declared as incomplete.
     regressed: Vec<String>,
+    /// The reports that accuse a server, but do not cite the function with the bug.
+    accusing: Vec<String>,
     /// The reports that are declared as incomplete, but now have all their facts.
     improved: Vec<String>,
     /// The patches whose reports differ from the stored ones.
@@ -75,6 +77,7 @@ pub(super) fn score<'a>(
         cases: 0,
         complete_by_column: vec![0; columns.len()],
         regressed: Vec::new(),
+        accusing: Vec::new(),
         improved: Vec::new(),
         changed: Vec::new(),
     };
@@ -85,7 +88,7 @@ pub(super) fn score<'a>(
         scored.with_context(|| patch.name.clone())?;
     }
     stdout::print(scorer.summary())?;
-    Ok(scorer.regressed.is_empty() && scorer.changed.is_empty())
+    Ok(scorer.regressed.is_empty() && scorer.accusing.is_empty() && scorer.changed.is_empty())
 }
 
 /// Creates the folder for the whole output of each case.
@@ -213,6 +216,13 @@ impl Scorer<'_> {
                 {
                     lacking.push(fact.text.replace('|', "or"));
                 }
+                // With further bugs, the accusation may be about one of those.
+                if column == 0
+                    && !cases.cites_caller.contains(&case.name())
+                    && facts::accuses_other_code(&report, &case.switch, functions)
+                {
+                    self.accusing.push(name.clone());
+                }
             } else {
                 lacking.push("a failure".to_owned());
             }
@@ -280,6 +290,7 @@ impl Scorer<'_> {
             ("changed (read the diff, then run --reports --renew)", &self.changed),
             ("complete, but in `Incomplete:`", &self.improved),
             ("lost facts", &self.regressed),
+            ("accuse a server, but do not cite the bug's function", &self.accusing),
         ] {
             if !names.is_empty() {
                 text += &format!("{heading}: {}\n", printing::escaped(&names.join(" ")));

@@ -12,6 +12,8 @@ pub(crate) struct ReportCases {
     pub(crate) list: Vec<ReportCase>,
     /// The cases, or single reports, that are known to lack a fact.
     pub(crate) known_incomplete: Vec<String>,
+    /// The cases whose report accuses the right step, but cites only a caller of the bug's function.
+    pub(crate) cites_caller: Vec<String>,
 }
 
 /// A bug, a test that it fails, and what the report must say.

@@ -236,15 +236,22 @@ impl<'a> HeaderParser<'a> {
         }
         let leak_bug = self.required_field("Leak")?.to_owned();
         let second_bug = self.required_field("Second")?.to_owned();
-        let mut incomplete = Vec::new();
-        for report in self.optional_field("Incomplete").unwrap_or_default().split_whitespace() {
+        let known_incomplete = self.report_names("Incomplete", &list)?;
+        let cites_caller = self.report_names("Cites a caller", &list)?;
+        Ok(Some(ReportCases { leak_bug, second_bug, list, known_incomplete, cites_caller }))
+    }
+
+    /// Reads an optional line that names cases, or their reports with further bugs.
+    fn report_names(&mut self, field: &'static str, list: &[ReportCase]) -> Result<Vec<String>> {
+        let mut reports = Vec::new();
+        for report in self.optional_field(field).unwrap_or_default().split_whitespace() {
             let name = report.split_once('+').map_or(report, |(name, _)| name);
             if list.iter().all(|case| case.name() != name) {
-                bail!("`Incomplete:` names {name}, which has no facts");
+                bail!("`{field}:` names {name}, which has no facts");
             }
-            incomplete.push(report.to_owned());
+            reports.push(report.to_owned());
         }
-        Ok(Some(ReportCases { leak_bug, second_bug, list, known_incomplete: incomplete }))
+        Ok(reports)
     }
 
     /// Parses the fields shared by all patches that are not plain bugs.

@@ -46,6 +46,28 @@ impl Stage {
         self.abort(AbortReason::GoalUnreachable, why)
     }
 
+    /// Like [`refuse`](Self::refuse), with advice for the script's author. A supplied test omits
+    /// it, and so does the note of a saved script.
+    #[track_caller]
+    pub(super) fn refuse_and_advise(&self, why: &str, advice: &str) -> ! {
+        if self.is_supplied || self.may_stop_early.get() {
+            self.refuse(why);
+        }
+        self.refuse(&format!("{why}; {advice}"))
+    }
+
+    /// Ends a command whose server does not lead. In a supplied test it must lead, so the report
+    /// shows the steps that have changed its role.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn refuse_follower(&self, server: usize) -> ! {
+        let why = format!("S{server} does not lead");
+        if self.is_supplied && !self.may_stop_early.get() {
+            self.fail(finding!(WrongResult { servers: [server], compared: "role" }), &why);
+        }
+        self.refuse_and_advise(&why, "`elect` it first")
+    }
+
     #[track_caller]
     pub(super) fn abort(&self, abort_reason: AbortReason, why: &str) -> ! {
         self.transcript.with(|transcript| transcript.abort_reason = Some(abort_reason));
@@ -99,6 +121,11 @@ impl Stage {
                 handbook::chapter_path(&rule)
             ));
         }
+        if self.is_supplied
+            && let Some(comment) = self.transcript.with(|it| it.check_comment.take())
+        {
+            self.context.hint(comment);
+        }
         let message = self.transcript.with(|transcript| {
             if let Some(location) = transcript.location.take() {
                 transcript.failure_prefix = format!("{location}: ");
@@ -111,7 +138,8 @@ impl Stage {
     /// Fails the test if this party is a server that is down.
     pub fn check_up(&self, party: usize) {
         if self.is_down.with(|is_down| is_down.get(party) == Some(&true)) {
-            self.refuse(&format!("S{party} is down; `restart S{party}` starts it"));
+            let advice = format!("`restart S{party}` starts it");
+            self.refuse_and_advise(&format!("S{party} is down"), &advice);
         }
     }
 

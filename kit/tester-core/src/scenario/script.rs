@@ -36,6 +36,8 @@ pub(super) struct Line {
     pub(super) arguments: Arguments,
     /// Why the line may not check what its author means.
     pub(super) warning: Option<String>,
+    /// The comment at its end.
+    pub(super) comment: Option<String>,
 }
 
 impl Line {
@@ -62,6 +64,9 @@ impl Script {
             if !words.is_empty() {
                 let added = script.add(number, &words, forms, clients);
                 added.map_err(|message| Invalid { line: number, message })?;
+                if let Some(last) = script.lines.last_mut().filter(|last| last.number == number) {
+                    last.comment = line.split_once('#').map(|(_, text)| text.trim().to_owned());
+                }
             }
         }
         Ok(script)
@@ -130,7 +135,9 @@ impl Script {
                 return Err(format!("a cluster has 1 to {MAX_SERVERS} servers"));
             }
             (SERVERS_PATTERN, None) | (_, Some(_)) => {
-                self.lines.push(Line { number, text, command_index, arguments, warning: None });
+                let line =
+                    Line { number, text, command_index, arguments, warning: None, comment: None };
+                self.lines.push(line);
             }
             (_, None) => return Err("start the cluster first, for example with `servers 3`".into()),
         }

@@ -24,6 +24,8 @@ pub(super) struct Transcript {
     pub(super) suspect: Option<(usize, Option<String>)>,
     /// The party that this line checks, if it is an `expect`.
     pub(super) checked_party: Option<usize>,
+    /// The comment of that `expect`.
+    pub(super) check_comment: Option<String>,
     /// The sender and the receiver of the first message that this line has lost at a partition.
     pub(super) cut_link: Option<(usize, usize)>,
     /// `FILE:LINE: command`, unless the scenario is Rust code or a failure has named it already.

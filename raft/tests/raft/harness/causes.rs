@@ -15,6 +15,7 @@ pub(super) fn of_two_leaders(has_start: bool) -> String {
         "a server votes twice: it clears its vote, or loses it in a restart",
         "a candidate counts an old or a repeated vote, or needs no majority",
         "a leader stores a later term, but does not become a follower",
+        "`state` returns a wrong role or term",
     ];
     let start = "`start` accepts a command although its server does not lead";
     possible(causes.into_iter().chain(has_start.then_some(start)))

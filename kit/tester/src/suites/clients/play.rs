@@ -220,7 +220,7 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
     /// steps down. The calls of other parties wait.
     fn replicate(&self, leader: usize, peers: &[usize]) {
         if !self.leads(leader) {
-            self.stage().refuse(&format!("S{leader} does not lead; `elect` it first"));
+            self.stage().refuse_follower(leader);
         }
         let fate = Fate::of_calls(leader, peers, Fate::Waits);
         self.stage().exchange(&[leader], Limit::Quiet, &fate, &|| !self.leads(leader));

@@ -1,9 +1,10 @@
 //! Checks Raft's invariants about the commit index at each step.
 
+use labrt::time::Duration;
 use tester::rules::{Broken, Kind};
 
 use super::memory::Memory;
-use super::{Servers, Step, Verdict, lacks_entries, names, with_log};
+use super::{Servers, Step, Verdict, lacks_entries, names, or_wrong_request, with_log};
 use crate::harness::view::{Entry, View};
 
 pub(super) fn a_restart_commits_within_the_log(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -67,7 +68,9 @@ pub(super) fn a_leader_commits_with_a_majority(
     let reply = since.and_then(|since| servers.latest_reply(since, &holders));
     let false_success = reply.and_then(|reply| unstored_entry(memory, step.after(), reply));
     let text = format!("it commits entry {index}, which is only in the log of {}", names(&holders));
-    Err(with_log(step, text).or("raft-2b:14", false_success))
+    // A reply may also claim entries that the leader adds only later.
+    let replier = servers.latest_reply(Duration::ZERO, &holders);
+    Err(with_log(step, text).or_wrong_message(replier).or("raft-2b:14", false_success))
 }
 
 /// Blames a follower's handler if its request has the first entry that the follower lacks.
@@ -89,16 +92,14 @@ pub(super) fn a_follower_commits_what_is_committed(
     servers: &Servers,
 ) -> Verdict {
     let Some(change) = step.change().filter(|(_, after)| !after.is_leader) else { return Ok(()) };
-    is_within_the_log(step)?;
+    is_within_the_log(step).map_err(|broken| or_wrong_request(step, broken))?;
     let Some((index, term)) = unsafe_commit(memory, change, servers) else { return Ok(()) };
     let leader = memory.leaders.get(&step.after().term);
     if !leader.is_some_and(|leader| leader.end.is_some() && servers.is_known(leader.server)) {
         return Ok(());
     }
-    Err(with_log(
-        step,
-        format!("it commits entry {index} of term {term}, which no leader has committed"),
-    ))
+    let text = format!("it commits entry {index} of term {term}, which no leader has committed");
+    Err(with_log(step, text).or_wrong_request())
 }
 
 fn is_within_the_log(step: &Step) -> Verdict {

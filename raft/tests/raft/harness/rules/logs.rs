@@ -4,7 +4,7 @@ use tester::rules::Kind;
 
 use super::commits::with_first_commit;
 use super::memory::{Memory, leads};
-use super::{Servers, Step, Verdict, lacks_entries, with_log};
+use super::{Servers, Step, Verdict, lacks_entries, or_wrong_request, with_log};
 use crate::harness::view::{Entry, View};
 
 pub(super) fn a_follower_enters_the_term(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -13,10 +13,8 @@ pub(super) fn a_follower_enters_the_term(_: &Memory, step: &Step, _: &Servers) -
     if term <= after.term || before.last().1 == term {
         return Ok(());
     }
-    Err(with_log(
-        step,
-        format!("it accepts entry {index} of term {term}, but stays in term {}", after.term),
-    ))
+    let text = format!("it accepts entry {index} of term {term}, but stays in term {}", after.term);
+    Err(or_wrong_request(step, with_log(step, text)))
 }
 
 pub(super) fn a_snapshot_never_goes_back(_: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -34,15 +32,16 @@ pub(super) fn a_snapshot_has_the_term_of_its_entry(
     _: &Servers,
 ) -> Verdict {
     let View { snapshot_index: index, snapshot_term: shown, .. } = *step.after();
-    match memory.committed_at(index) {
-        Some(term) if term != shown => Err(with_log(
-            step,
-            format!(
-                "its snapshot ends with entry {index} of term {shown}, but this entry is of term {term}"
-            ),
-        )),
-        _ => Ok(()),
-    }
+    let Some(term) = memory.committed_at(index).filter(|&term| term != shown) else {
+        return Ok(());
+    };
+    let text = format!(
+        "its snapshot ends with entry {index} of term {shown}, but this entry is of term {term}"
+    );
+    // The service's own snapshot ends with an entry that the server has committed.
+    let is_sent = step.change().is_some_and(|(before, _)| index > before.commit_index);
+    let broken = with_log(step, text);
+    Err(if is_sent { broken.or_wrong_request() } else { broken })
 }
 
 /// An entry follows the same entry in all logs, so no leader can have sent the kept one again.
@@ -116,18 +115,17 @@ pub(super) fn only_the_leader_adds_entries(
     {
         return Ok(());
     }
-    Err(with_log(
-        step,
-        format!(
-            "it adds entry {index} of term {term}, which S{} has not made while it led this term",
-            leader.server
-        ),
-    ))
+    let text = format!(
+        "it adds entry {index} of term {term}, which S{} has not made while it led this term",
+        leader.server
+    );
+    Err(or_wrong_request(step, with_log(step, text)))
 }
 
 pub(super) fn logs_match(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
     let Some((before, after)) = step.change() else { return Ok(()) };
     matches_from(memory, step, before.first_difference(after))
+        .map_err(|it| or_wrong_request(step, it))
 }
 
 /// A conflicting entry may be replaced, unless only an earlier leader can have sent the new one.
@@ -186,20 +184,18 @@ pub(super) fn a_follower_removes_only_at_a_conflict(
             );
             Err(with_first_commit(memory, lacks_entries(step, text).without_rule(), index))
         }
-        Some((index, term)) if index <= before.commit_index => Err(lacks_entries(
-            step,
-            format!("it removes entry {index} of term {term}, which it has committed"),
-        )),
+        Some((index, term)) if index <= before.commit_index => {
+            let text = format!("it removes entry {index} of term {term}, which it has committed");
+            Err(or_wrong_request(step, lacks_entries(step, text)))
+        }
         Some(entry @ (index, term))
             if all_leaders_have(memory, before.term..=after.term, entry) =>
         {
-            Err(with_log(
-                step,
-                format!(
-                    "it removes entry {index} of term {term}, although the leader of term {} has it",
-                    after.term
-                ),
-            ))
+            let text = format!(
+                "it removes entry {index} of term {term}, although the leader of term {} has it",
+                after.term
+            );
+            Err(or_wrong_request(step, with_log(step, text)))
         }
         _ => Ok(()),
     }

@@ -49,7 +49,8 @@ pub(super) fn a_voter_enters_the_term(memory: &Memory, step: &Step, servers: &Se
     }
     let Some(vote) = guilty else { return Ok(()) };
     let term = vote.after().term;
-    Err(vote.broke(format!("it votes for a candidate of a later term, but stays in term {term}")))
+    let text = format!("it votes for a candidate of a later term, but stays in term {term}");
+    Err(vote.broke(text).or_wrong_request())
 }
 
 pub(super) fn a_vote_stays(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -106,10 +107,11 @@ pub(super) fn a_vote_is_for_a_candidate_of_its_term(
     if memory.servers[candidate].highest_term >= after.term || !servers.is_known(candidate) {
         return Ok(());
     }
-    Err(step.broke(format!(
+    let text = format!(
         "it votes in term {} for S{candidate}, which has never been in this term",
         after.term
-    )))
+    );
+    Err(step.broke(text).or_wrong_request())
 }
 
 /// A candidate may repeat its request with its present log, so its newest log in the term counts.
@@ -132,14 +134,12 @@ pub(super) fn a_vote_is_for_a_log_as_new(
     {
         return Ok(());
     }
-    Err(with_log(
-        step,
-        format!(
-            "it votes for S{candidate}, whose log is older than its own: in term {}, the newest \
-             log of S{candidate} ends with entry {index} of term {term}",
-            after.term
-        ),
-    ))
+    let text = format!(
+        "it votes for S{candidate}, whose log is older than its own: in term {}, the newest log of \
+         S{candidate} ends with entry {index} of term {term}",
+        after.term
+    );
+    Err(with_log(step, text).or_wrong_request())
 }
 
 /// One step may hide a whole election, so the leader is wrong only if it lacks the votes.
@@ -189,5 +189,7 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
         let own = if voters.contains(&me) { "" } else { "its own vote is missing, and " };
         format!("it leads term {term}, but {own}nobody except {} has voted for it", names(&voters))
     });
-    Err(broken.or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
+    Err(broken
+        .or_wrong_message(reply)
+        .or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
 }

@@ -106,11 +106,13 @@ fn begins_again(past: &Past, free: &Step, current: &Step) -> bool {
 }
 
 fn wrong_free(free: &Step, seq: u64, logs: &[CallLog]) -> Broken {
-    let text = match logs.iter().position(|log| !log.was_done(seq, free.time())) {
-        Some(peer) => format!("it frees its state, although S{peer} has not called done({seq})"),
-        None => "it frees its state, and later treats the instance as a new one".to_owned(),
+    let Some(peer) = logs.iter().position(|log| !log.was_done(seq, free.time())) else {
+        return broke(free, seq, "it frees its state, and later treats the instance as a new one");
     };
-    broke(free, seq, &text)
+    let text = format!("it frees its state, although S{peer} has not called done({seq})");
+    // A peer knows only from messages what the others have called.
+    let broken = broke(free, seq, &text);
+    if peer == free.server { broken } else { broken.or_wrong_message(None::<&Step>) }
 }
 
 /// Reports two values with one number.
