@@ -169,7 +169,7 @@ pub(crate) fn make_clerk(cluster: &Controllers) -> Clerk {
     ends.connect(0..cluster.n());
     let mut shuffled = ends.ends();
     labrt::rng().shuffle(&mut shuffled);
-    Clerk::new(shuffled)
+    cluster.context().construct("a clerk", true, || Clerk::new(shuffled))
 }
 
 /// Makes groups from their gids and the names of their servers.

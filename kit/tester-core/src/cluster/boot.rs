@@ -93,7 +93,9 @@ impl<N: Node> Cluster<N> {
     fn boot(&self, setup: Setup) {
         let (i, incarnation) = (setup.me, setup.incarnation);
         let make = || Arc::new((self.factory)(setup));
-        let node = self.context().construct(self.server_id(i), incarnation > 1, make);
+        // A restart in diskv may wait for peers.
+        let node =
+            self.context().construct(&format!("S{}", self.server_id(i)), incarnation > 1, make);
         crate::processes::require_process(self.server_id(i));
         let object: Weak<N> = Arc::downgrade(&node);
         self.watch_for_leaks(i, incarnation, node.watch().into_iter().chain([object as Watch]));

@@ -20,7 +20,7 @@ pub(crate) fn explain_constructor(
     finding: &Finding,
     details: &mut Details,
 ) {
-    let Some(RunningConstructor { server, is_restart, thread, since }) = constructor else {
+    let Some(RunningConstructor { of, may_call_servers, thread, since }) = constructor else {
         return;
     };
     let is_stuck = match finding.kind {
@@ -34,14 +34,14 @@ pub(crate) fn explain_constructor(
     }
     details.wants_backtraces = true;
     let mut text =
-        format!("the constructor of S{server} has not returned, so the test still waits for it");
+        format!("the constructor of {of} has not returned, so the test still waits for it");
     if let Some(backtrace) = details.backtraces.iter().find(|it| it.thread.starts_with(&thread))
         && let lines @ [_, ..] = &backtrace.lines_under_test()[..]
     {
         text += &format!("\nit is at {}", lines.join(", called at "));
     }
-    // A restart in diskv may wait for peers, so its calls still matter.
-    if is_restart {
+    // The fault may then be in the servers, so the report must still show the calls.
+    if may_call_servers {
         details.notes.push(text);
     } else {
         details.broken_rule = Some(text + "\na loop that runs until `kill` needs its own thread");

@@ -36,7 +36,7 @@ pub(super) struct Line {
     pub(super) arguments: Arguments,
     /// Why the line may not check what its author means.
     pub(super) warning: Option<String>,
-    /// The comment at its end.
+    /// The comment at its end. If an `expect` of a supplied test fails, this is the report's hint.
     pub(super) comment: Option<String>,
 }
 

@@ -50,7 +50,7 @@ impl<C, R: Calls> ClerkFactory<C, R> {
         // The constructor may make calls, which a minority of the servers cannot answer.
         let (all, to) = (0..self.servers.len(), Vec::from_iter(to));
         ends.connect(all.clone());
-        let clerk = (self.make)(given);
+        let clerk = self.context.construct("a clerk", true, || (self.make)(given));
         ends.disconnect(all.filter(|server| !to.contains(server)));
         Client::new(clerk, ends, self.context.clone(), Arc::clone(&self.history))
     }

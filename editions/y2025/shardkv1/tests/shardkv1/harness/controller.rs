@@ -56,7 +56,8 @@ impl Controller {
         let store = make_end(&format!("{}0", prefix(STORE)));
         let process = Process::new();
         let name = format!("controller {number}");
-        let ctrler = note_caller(&name, || process.run(|| controller(store, Arc::new(make_end))));
+        let make = || process.run(|| controller(store, Arc::new(make_end)));
+        let ctrler = note_caller(&name, || world.context.construct(&name, true, make));
         Arc::new(Controller { ctrler, process, links, breakpoint, world, name })
     }
 
