@@ -115,9 +115,14 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
         (now >= present && !(leads && is_late), describe(before))
     };
     if !is_right {
-        let what = format!(
-            "either S{SENDER} mishandles a reply to {call}, or S{RECEIVER}'s reply lacks its term {reply}"
-        );
+        let what = if reply > present || led {
+            format!(
+                "either S{SENDER} mishandles a reply to {call}, or S{RECEIVER} does not put its \
+                     term, {reply}, into the reply"
+            )
+        } else {
+            format!("S{SENDER} has the wrong term or role after a reply to {call}")
+        };
         let compared = if leads == led { "term" } else { "role" };
         let finding = tester::finding!(WrongResult { servers: [SENDER], compared });
         play.stage().mismatch_with(finding, &what, &expected, &describe(after));

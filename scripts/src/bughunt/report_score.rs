@@ -36,7 +36,7 @@ struct Scorer<'a> {
     complete_by_column: Vec<usize>,
     /// The reports that lack a fact, and are not declared as incomplete.
     regressed: Vec<String>,
-    /// The reports that accuse a server, but do not cite the function with the bug.
+    /// The reports that accuse a server, but do not cite the function with the bug; and needless exemptions.
     accusing: Vec<String>,
     /// The reports that are declared as incomplete, but now have all their facts.
     improved: Vec<String>,
@@ -217,9 +217,10 @@ impl Scorer<'_> {
                     lacking.push(fact.text.replace('|', "or"));
                 }
                 // With further bugs, the accusation may be about one of those.
+                // The exempt cases must trigger the check, which shows that it still reads reports.
+                let is_exempt = cases.cites_caller.contains(&case.name());
                 if column == 0
-                    && !cases.cites_caller.contains(&case.name())
-                    && facts::accuses_other_code(&report, &case.switch, functions)
+                    && facts::accuses_other_code(&report, &case.switch, functions) != is_exempt
                 {
                     self.accusing.push(name.clone());
                 }
@@ -290,7 +291,7 @@ impl Scorer<'_> {
             ("changed (read the diff, then run --reports --renew)", &self.changed),
             ("complete, but in `Incomplete:`", &self.improved),
             ("lost facts", &self.regressed),
-            ("accuse a server, but do not cite the bug's function", &self.accusing),
+            ("accuse other code than the bug's, or need no `Cites a caller:`", &self.accusing),
         ] {
             if !names.is_empty() {
                 text += &format!("{heading}: {}\n", printing::escaped(&names.join(" ")));

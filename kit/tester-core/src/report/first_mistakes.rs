@@ -44,7 +44,9 @@ pub(crate) fn explain_constructor(
     if may_call_servers {
         details.notes.push(text);
     } else {
-        details.broken_rule = Some(text + "\na loop that runs until `kill` needs its own thread");
+        details
+            .broken_rule
+            .get_or_insert(text + "\nif it loops or waits there, move that to a thread");
     }
 }
 
@@ -52,7 +54,8 @@ pub(crate) fn explain_constructor(
 pub(crate) fn explain_silence(run: &Run, finding: &mut Finding, details: &mut Details) {
     // Scenarios and faults stop the clocks of servers, which then differ from the run's.
     let has_one_clock = run.is_virtual() && !run.traits.is_scripted && run.counts.faults == 0;
-    let is_silent = run.counts.totals.is_some_and(|totals| totals.rpcs == 0);
+    // A single server has no peer to call.
+    let is_silent = run.counts.totals.is_some_and(|totals| totals.rpcs == 0 && totals.peers > 1);
     if finding.kind != FailureKind::NoProgress || !has_one_clock || !is_silent {
         return;
     }
@@ -70,12 +73,14 @@ pub(crate) fn explain_silence(run: &Run, finding: &mut Finding, details: &mut De
         }
     }
     if !timers.is_empty() {
-        details.notes.push("no server has made a call. Their instants, from now:".to_owned());
+        details
+            .notes
+            .push("no server has made a call. Their `Instant` fields, relative to now:".to_owned());
         for (name, times) in timers {
             details.notes.push(format!("  {name}: {}", times.join(", ")));
         }
-        let hint = "no timeout has led to a call. It may be too long, or be restarted before it \
-                    expires, or nothing may act on it";
+        let hint = "either the code makes no call after a timeout yet, or the timeout is too long, \
+                    or it is restarted before it expires";
         finding.hints.insert(0, hint.to_owned());
     }
 }

@@ -66,7 +66,8 @@ impl Harness {
         let ends = self.0.clerk_ends();
         ends.connect([PRIMARY, BACKUP]);
         let [primary, backup] = [PRIMARY, BACKUP].map(|server| ends.ends()[server].clone());
-        Client { clerk: Clerk::new(primary, backup), ctx: self.0.context().clone() }
+        let ctx = self.0.context().clone();
+        Client { clerk: ctx.construct("a clerk", true, || Clerk::new(primary, backup)), ctx }
     }
 }
 

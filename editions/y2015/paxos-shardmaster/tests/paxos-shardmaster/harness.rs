@@ -73,7 +73,8 @@ pub(crate) fn masters(ctx: &Context, make: MakeServer) -> Masters {
 pub(crate) fn clerk_of(masters: &Masters, servers: impl IntoIterator<Item = usize>) -> Arc<Clerk> {
     let ends = masters.clerk_ends();
     ends.connect(0..masters.n());
-    Arc::new(Clerk::new(servers.into_iter().map(|i| ends.ends()[i].clone()).collect()))
+    let known = servers.into_iter().map(|i| ends.ends()[i].clone()).collect();
+    Arc::new(masters.context().construct("a clerk", true, || Clerk::new(known)))
 }
 
 /// Makes a clerk for each server.

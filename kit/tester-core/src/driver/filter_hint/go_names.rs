@@ -12,8 +12,12 @@ pub(super) fn is_go_name(filter: &str) -> bool {
 }
 
 /// Returns the alternatives of a simple regular expression: `3[AB]$` gives `3A` and `3B`. Of a text
-/// with a wildcard, such as `Test.*3A`, only the last word remains.
+/// with a wildcard, such as `Test.*3A`, only the last word remains. Other patterns give nothing.
 pub(super) fn expand(pattern: &str) -> Vec<String> {
+    // Each bracket multiplies the alternatives.
+    if pattern.contains("[^") || pattern.matches(['[', '(']).count() > 2 {
+        return Vec::new();
+    }
     if let Some((before, rest)) = pattern.split_once(['[', '('])
         && let Some((inner, after)) = rest.split_once([']', ')'])
         && !before.contains('|')
@@ -22,6 +26,7 @@ pub(super) fn expand(pattern: &str) -> Vec<String> {
             (true, &[first, b'-', last]) => {
                 Vec::from_iter((first..=last).map(|it| char::from(it).into()))
             }
+            (true, _) if inner.contains('-') => Vec::new(),
             (true, _) => Vec::from_iter(inner.chars().map(String::from)),
             (false, _) => Vec::from_iter(inner.split('|').map(String::from)),
         };
@@ -34,7 +39,8 @@ pub(super) fn expand(pattern: &str) -> Vec<String> {
     if let Some((first, rest)) = pattern.split_once('|') {
         return [expand(first), expand(rest)].concat();
     }
-    let last_word = pattern.rsplit(PATTERN_SIGNS).find(|word| !word.is_empty());
+    let last_word =
+        pattern.rsplit(|c| c == '.' || PATTERN_SIGNS.contains(&c)).find(|word| !word.is_empty());
     Vec::from_iter(last_word.map(str::to_owned))
 }
 

@@ -1,9 +1,10 @@
 //! Checks Raft's invariants about the commit index at each step.
 
 use labrt::time::Duration;
-use tester::rules::{Broken, Kind};
+use tester::rules::{Broken, Kind, Request};
 
 use super::memory::Memory;
+use super::replies::is_from_a_leader;
 use super::{Servers, Step, Verdict, lacks_entries, names, or_wrong_request, with_log};
 use crate::harness::view::{Entry, View};
 
@@ -69,7 +70,9 @@ pub(super) fn a_leader_commits_with_a_majority(
     let false_success = reply.and_then(|reply| unstored_entry(memory, step.after(), reply));
     let text = format!("it commits entry {index}, which is only in the log of {}", names(&holders));
     // A reply may also claim entries that the leader adds only later.
+    let is_own_call = |it: Request| it.sender == step.server && is_from_a_leader(&it);
     let replier = servers.latest_reply(Duration::ZERO, &holders);
+    let replier = replier.filter(|handler| handler.request().is_some_and(is_own_call));
     Err(with_log(step, text).or_wrong_message(replier).or("raft-2b:14", false_success))
 }
 

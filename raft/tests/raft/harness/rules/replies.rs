@@ -3,10 +3,17 @@
 //! These mistakes change no view, so the other rules cannot see them. Both messages need a field
 //! `term`.
 
+use tester::rules::Request;
+
 use super::memory::Memory;
 use super::{Servers, Step, Verdict};
 
-/// A request for a vote does not count, because a pre-vote has a later term and must change nothing.
+/// Decides by the method's name. A pre-vote also has a later term, but must change nothing.
+pub(super) fn is_from_a_leader(request: &Request) -> bool {
+    let method = request.method.to_lowercase();
+    ["append", "heartbeat", "snapshot"].iter().any(|word| method.contains(word))
+}
+
 pub(super) fn a_later_leader_is_followed(
     memory: &Memory,
     step: &Step,
@@ -16,7 +23,7 @@ pub(super) fn a_later_leader_is_followed(
     for (&term, leader) in memory.leaders.range(own + 1..) {
         if let Some(request) = step.request()
             && (request.sender, request.number("term")) == (leader.server, Some(term))
-            && !request.method.to_lowercase().contains("vote")
+            && is_from_a_leader(&request)
             && step.reply_number("term").is_some_and(|reply| reply < term)
             && servers.is_known(step.server)
         {
@@ -32,6 +39,8 @@ pub(super) fn a_later_leader_is_followed(
 pub(super) fn a_rejection_has_the_own_term(_: &Memory, step: &Step, _: &Servers) -> Verdict {
     if let Some((before, reply)) = step.before().zip(step.reply_number("term"))
         && reply < before.term
+        // With both fields, `term` may repeat that of the request.
+        && step.reply_number("current_term").is_none()
         && let Some(request) = step.request()
         && let Some(term) = request.number("term").filter(|&term| term < before.term)
     {
