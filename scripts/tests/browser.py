@@ -215,6 +215,10 @@ def wrong_code(page, root):
         page.expect("#caption.failure", "vote")
         page.choose("‹ Back", "Next ›")
         assert len(page.texts(".current.failed")) == 1
+        # Without votes, the script stops before the line that has failed.
+        source.write_text(correct_code.replace(vote, "false"))
+        page.choose("Rebuild and replay")
+        assert "no longer" not in page.texts("#caption")[0]
         source.write_text(correct_code)
         page.choose("Rebuild and replay")
         page.expect("#caption", "The earlier failure no longer happens.")

@@ -26,8 +26,8 @@ export const session = {
   /** @type {Details} */
   details: { seed: "", report: "", commands: [], build: "" },
   compileErrors: "",
-  /** Whether this script has failed with earlier code, and no longer does. */
-  isFixed: false,
+  /** The step at which this script has failed with earlier code. @type {number | null} */
+  failedStep: null,
   /** The last script that has lost lines, as by a click in its middle. @type {string[]} */
   replaced: [],
   /** The name of the scenario from the menu. If empty, the file is that of the command line. */
@@ -67,7 +67,7 @@ function adopt(lines, details) {
   const losesLines = state.lines.some((line, i) => commandOf(line) && line !== lines[i]);
   if (lines === session.replaced) session.replaced = [];
   if (losesLines && !state.isPlayingAhead && !isFile(state.lines)) session.replaced = state.lines;
-  session.isFixed = false;
+  session.failedStep = null;
   state.lines = lines;
   session.details = details;
   session.compileErrors = "";
@@ -84,16 +84,21 @@ function hasFailed() {
 
 /** Returns the sentence that begins each caption after a fix. */
 export function preface() {
-  return session.isFixed ? "The earlier failure no longer happens. " : "";
+  if (session.failedStep === null || hasFailed()) return "";
+  // A command that misses its goal stops the script too, perhaps before the failing line.
+  const last = state.steps.length - 1;
+  const hasPassed = last > session.failedStep || !endOf(last).stop;
+  return hasPassed ? "The earlier failure no longer happens. " : "";
 }
 
 /** Plays a whole script, and shows a step or else its failure. @param {string[]} lines */
 export async function load(lines, stepIndex = 0) {
   const { run, details } = await replay(lines, 1);
-  const hadFailed = commandsOf(lines) === commandsOf(state.lines) && (session.isFixed || hasFailed());
+  const isSame = commandsOf(lines) === commandsOf(state.lines);
+  const failedStep = isSame && hasFailed() ? state.steps.length - 1 : session.failedStep;
   adopt(lines, details);
   state.steps = stepsOf(run);
-  session.isFixed = hadFailed && !hasFailed();
+  if (isSame) session.failedStep = failedStep;
   byId("forms").replaceChildren(...details.commands.map(([value, help]) => html("option", { value }, help)));
   showStep(run.has_failed ? Infinity : stepIndex);
 }
