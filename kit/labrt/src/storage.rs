@@ -80,7 +80,7 @@ impl SavedState {
     }
 
     #[track_caller]
-    fn save(&mut self, head: &[u8], kept: usize, snapshot: Option<Bytes>) {
+    fn save(&mut self, head: &[u8], kept: usize, snapshot: Option<Bytes>, is_traced: bool) {
         let (observer, appended) = (self.observer.clone(), std::mem::take(&mut self.appended));
         let change = Change { head, kept, appended: &appended, snapshot: snapshot.as_ref() };
         if let Some(observer) = &observer {
@@ -101,7 +101,9 @@ impl SavedState {
             work::charge(if is_same { 0 } else { new.len() });
             self.snapshot = new.clone();
         }
-        trace::event(Persist { state: self.raft_state_size(), snapshot: self.snapshot.len() });
+        if is_traced {
+            trace::event(Persist { state: self.raft_state_size(), snapshot: self.snapshot.len() });
+        }
         steps::notify_watcher(What::Save(Location::caller()));
         if let Some(observer) = &observer {
             observer.after(&change);
@@ -161,8 +163,18 @@ impl Persister {
         // buffer.
         saved.appended.clear();
         append(&mut saved.appended);
-        saved.save(head, kept, snapshot);
+        saved.save(head, kept, snapshot, true);
         saved.log.len()
+    }
+
+    /// Repeats a save of another persister, without a second trace event.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn mirror(&self, change: &Change<'_>) {
+        let mut saved = self.saved.lock();
+        saved.appended.clear();
+        saved.appended.extend_from_slice(change.appended);
+        saved.save(change.head, change.kept, change.snapshot.cloned(), false);
     }
 
     /// From now on, calls `observer` for every save. The new observer replaces

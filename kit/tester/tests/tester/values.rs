@@ -88,6 +88,16 @@ fn a_search_finds_nested_values_in_messages_states_and_saves() {
 }
 
 #[test]
+fn a_search_has_each_save_once_on_a_machine_that_can_fail() {
+    let body = |ctx: &Context| {
+        tester::faults::Faults::new(ctx);
+        let (_cluster, end) = start(ctx);
+        keep(&end, vec![1]);
+    };
+    expect!(search("saves"), body, ["1 match in"]);
+}
+
+#[test]
 fn bytes_stay_bytes_if_their_value_is_in_doubt() {
     let body = |ctx: &Context| {
         let (_cluster, end) = start(ctx);
