@@ -110,7 +110,8 @@ impl Tasks<'_> {
     fn explain_exit(&self, who: Who) -> Option<Diagnosis> {
         let (end, ending) = self.journal.end_of(who)?;
         let is_open = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
-        let caller = self.journal.last(end, is_open).map(|call| self.steps[call].who);
+        let call = self.journal.panicked_call.or(self.journal.last(end, is_open));
+        let caller = call.map(|call| self.steps[call].who);
         if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
             let action = format!("{ending} while it handled a call of the earlier job");
             return self

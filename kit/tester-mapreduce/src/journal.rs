@@ -253,6 +253,8 @@ pub struct Journal {
     pub(crate) app_files: BTreeMap<String, Who>,
     /// The step at which the test has found a file that was rewritten in place, and its name.
     pub(crate) detected_rewrite: Option<(usize, String)>,
+    /// The call whose handler has panicked. Only a replay knows it.
+    pub(crate) panicked_call: Option<usize>,
 }
 
 /// Returns the run's time in seconds, without side effects.
@@ -282,6 +284,13 @@ impl Journal {
         }
         self.steps.push(step);
         self.steps.len() - 1
+    }
+
+    /// Notes the call that the current thread handles, if any, as the one that has panicked.
+    pub(crate) fn note_panicked_call(&mut self) {
+        let sent = labrpc::handled_request().and_then(|it| it.message()).map(|it| it as f64 / 1e9);
+        let is_own = |call: &Call| Some(call.sent) == sent && call.reply.is_none();
+        self.panicked_call = self.last(self.steps.len(), |step| step.call().is_some_and(is_own));
     }
 
     /// Returns the step at which a process ended.

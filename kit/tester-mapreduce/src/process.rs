@@ -224,6 +224,7 @@ impl thread::Program for Program {
         if self.who != Who::Coordinator && self.machine.is_job_over() {
             return self.end(Ending::Exited(Some(101), "a panic after the job".to_owned()));
         }
+        self.machine.journal.with(Journal::note_panicked_call);
         self.note(What::Ends(Ending::Panicked));
         self.machine.outputs();
     }

@@ -43,9 +43,13 @@ pub(crate) fn build(
     threads: &[BlockedThread],
     machine: &Machine,
 ) -> Account {
+    if let Some((_, Ending::Panicked)) = journal.end_of(Who::Coordinator) {
+        context.explain_in_replay();
+    }
     let tasks = Tasks::new(journal);
     let error = tasks.diagnose(check);
-    let view = ReportView::new(&tasks, error.as_ref());
+    let folder = machine.folder.to_string_lossy();
+    let view = ReportView::new(&tasks, error.as_ref(), &folder);
     let mut lines = Vec::new();
     if check.is_none() {
         lines.extend(tasks.describe_read_before_panic().into_iter().flatten());
@@ -77,7 +81,7 @@ pub(crate) fn build(
         }
     }
     // Abbreviate the job's folder and long random numbers.
-    let short = |line: &str| plain(&line.replace(&*machine.folder.to_string_lossy(), "."));
+    let short = |line: &str| plain(&line.replace(&*folder, "."));
     let mut report =
         Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
     report.needs_linux = machine.mode == FileMode::FileFaults && are_watched();
@@ -104,29 +108,26 @@ pub(crate) fn build(
     }
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
     let worker = view.actors.iter().find(|who| matches!(who, Who::Worker(_)));
-    report.search = Some(match (line, worker) {
-        (Some(line), _) => line.to_owned(),
-        (None, Some(worker)) => format!("\"{worker}\""),
-        (None, None) => "finished".to_owned(),
-    });
+    report.search = line.map(str::to_owned).or(worker.map(|worker| format!("\"{worker}\"")));
     report
 }
 
 /// The part of a job that a report shows.
 struct ReportView<'a> {
     tasks: &'a Tasks<'a>,
+    folder: &'a str,
     /// The steps up to the diagnosed error.
     steps: &'a [Step],
     /// Whether the error is that something never happened.
     is_hang: bool,
     /// The attempts of the diagnosed task.
     attempts: Vec<&'a Attempt<'a>>,
-    /// Their workers, and the process of the last step.
+    /// Their workers, the process of the last step, and the caller of a handler that panics.
     actors: BTreeSet<Who>,
 }
 
 impl<'a> ReportView<'a> {
-    fn new(tasks: &'a Tasks<'a>, error: Option<&Diagnosis>) -> Self {
+    fn new(tasks: &'a Tasks<'a>, error: Option<&Diagnosis>, folder: &'a str) -> Self {
         let last = error.map(|error| error.step).or(tasks.journal.panic()).or(tasks.journal.done());
         let is_hang = last == Some(tasks.steps.len());
         let steps = last.and_then(|last| tasks.steps.get(..=last)).unwrap_or(tasks.steps);
@@ -138,7 +139,8 @@ impl<'a> ReportView<'a> {
         }
         let mut actors = BTreeSet::from_iter(attempts.iter().map(|attempt| attempt.worker));
         actors.extend(steps.last().map(|step| step.who));
-        ReportView { tasks, steps, is_hang, attempts, actors }
+        actors.extend(tasks.journal.panicked_call.and_then(|call| Some(steps.get(call)?.who)));
+        ReportView { tasks, folder, steps, is_hang, attempts, actors }
     }
 
     /// Returns whether a worker still calls the coordinator, apart from heartbeats.
@@ -259,6 +261,7 @@ impl<'a> ReportView<'a> {
             let is_own = |call: &Call| !self.tasks.is_heartbeat(call) || self.is_hang;
             self.tasks.journal.last(end, |step| step.who == who && step.call().is_some_and(is_own))
         };
+        let panicked = self.tasks.journal.panicked_call;
         let mut answers = BTreeSet::new();
         let mut changing = Vec::new();
         let mut latest = Vec::new();
@@ -266,6 +269,9 @@ impl<'a> ReportView<'a> {
         for (index, step) in self.steps.iter().enumerate().rev() {
             match &step.what {
                 What::Call(call) if self.tasks.is_heartbeat(call) && !self.is_hang => {}
+                // A later request may not even have reached its handler.
+                What::Call(call)
+                    if call.reply.is_none() && panicked.is_some_and(|it| it <= index) => {}
                 What::Call(_) | What::State(_)
                     if changing.len() < 3 && self.state_diff(index).is_some() =>
                 {
@@ -280,8 +286,8 @@ impl<'a> ReportView<'a> {
         }
         let own_faults = faults.iter().filter(|&&it| self.actors.contains(&self.steps[it].who));
         // The more important steps come first.
-        let mut chosen =
-            Vec::from_iter(self.steps.last().and_then(|step| last_call(step.who, end)));
+        let mut chosen = Vec::from_iter(panicked);
+        chosen.extend(self.steps.last().and_then(|step| last_call(step.who, end)));
         chosen.extend(changing.iter().take(2).chain(latest.first()).chain(own_faults.take(2)));
         for attempt in self.attempts.iter().rev() {
             chosen
@@ -333,12 +339,14 @@ impl<'a> ReportView<'a> {
 
     fn format_call(&self, index: usize, call: &Call) -> String {
         let arrived = self.steps[index].at;
-        let brief = |json: &str| match message(json).as_str() {
+        let brief = |json: &str| match message(&json.replace(self.folder, ".")).as_str() {
             "()" => String::new(),
             text => printing::with_hashed_middle(text, MESSAGE_CHARS),
         };
         let mut text = format!("called {}({})", call.method, brief(&call.argument));
-        let reply = call.reply.as_ref().map_or("no reply".to_owned(), |(_, reply)| brief(reply));
+        let has_panicked = self.tasks.journal.panicked_call == Some(index);
+        let missing = if has_panicked { "its handler panicked" } else { "no reply" };
+        let reply = call.reply.as_ref().map_or(missing.to_owned(), |(_, reply)| brief(reply));
         if !reply.is_empty() {
             text += &format!(" ⇒ {reply}");
         }
@@ -359,8 +367,14 @@ impl<'a> ReportView<'a> {
     }
 
     fn format_state(&self) -> Option<String> {
-        let state = self.steps.iter().rev().find_map(Step::state)?;
-        Some(format!("the coordinator: {}", without_middle(&shorten(&plain(state)), STATE_CHARS)))
+        let step = self.steps.iter().rfind(|step| step.state().is_some())?;
+        let state = without_middle(&shorten(&plain(step.state()?)), STATE_CHARS);
+        Some(match self.tasks.journal.end_of(Who::Coordinator) {
+            Some((_, Ending::Panicked)) => {
+                format!("the coordinator at {:.3}, before its panic: {state}", step.at)
+            }
+            _ => format!("the coordinator: {state}"),
+        })
     }
 
     /// Formats the last lines that the coordinator and the workers have printed.

@@ -73,9 +73,20 @@ pub(crate) fn has_eight_lines(output: &[String]) -> Verdict {
     (lines != 8).then(|| (finding, format!("the output has {lines} lines, but there are 8 keys")))
 }
 
+/// The checks above count lines, so they misread an output in which a key has several. MIT's tests
+/// do not forbid that, so this verdict only replaces one of theirs. These keys have no spaces.
+pub(crate) fn has_one_line_per_key(output: &[String]) -> Verdict {
+    let keys = Vec::from_iter(output.iter().filter_map(|line| line.split_whitespace().next()));
+    let same = keys.chunk_by(|one, next| one == next).find(|same| same.len() > 1)?;
+    let (key, lines) = (same[0], same.len());
+    let message = format!("a key must have one line in the outputs, but {key:?} has {lines}");
+    Some((finding!(WrongResult { key, expected: 1, found: lines }), message))
+}
+
 #[track_caller]
-fn demand(verdict: Verdict) {
-    if let Some((finding, message)) = verdict {
+fn demand(judge: fn(&[String]) -> Verdict, output: &[String]) {
+    if let Some(verdict) = judge(output) {
+        let (finding, message) = has_one_line_per_key(output).unwrap_or(verdict);
         tester::raise(finding, message);
     }
 }
@@ -105,7 +116,7 @@ fn map_parallel_MR() {
     warn_of_twin("twins::simulated_map_parallel_twin");
     tester::test_mostly_waiting("Test (MR): map parallelism", |context| {
         let place = Place::of_course(context);
-        demand(has_parallel_maps(&place.run("mtiming", 2)));
+        demand(has_parallel_maps, &place.run("mtiming", 2));
     });
 }
 
@@ -114,7 +125,7 @@ fn reduce_parallel_MR() {
     warn_of_twin("twins::simulated_reduce_parallel_twin");
     tester::test_mostly_waiting("Test (MR): reduce parallelism", |context| {
         let place = Place::of_course(context);
-        demand(has_parallel_reduces(&place.run("rtiming", 2)));
+        demand(has_parallel_reduces, &place.run("rtiming", 2));
     });
 }
 
@@ -123,7 +134,7 @@ fn job_count_MR() {
     warn_of_twin("twins::simulated_job_count_twin");
     tester::test_mostly_waiting("Test (MR): job count", |context| {
         let place = Place::of_course(context);
-        demand(has_one_map_per_input(&place.run("jobcount", 4)));
+        demand(has_one_map_per_input, &place.run("jobcount", 4));
     });
 }
 
@@ -149,7 +160,7 @@ fn early_exit_MR() {
             fail!(WrongResult { found: error, hint }, "when the first process ended, {error}")
         });
         assert_unchanged(&initial, &job.output, "the first process");
-        demand(has_eight_lines(&job.output));
+        demand(has_eight_lines, &job.output);
     });
 }
 
