@@ -26,7 +26,7 @@ pub enum FailureKind {
     BrokenRule,
     /// Something that must happen has not happened in time.
     NoProgress,
-    /// A call of the test has returned without its effect. [`Finding::waiting`] has the function.
+    /// A call of the test has returned without its effect. [`Finding::waiting`] has the functions.
     NoEffect,
     /// A thread or an object of a server is still there long after its kill.
     OutlivesKill,
@@ -240,6 +240,10 @@ pub struct Breach {
     /// Whether two replicas have different states at one index.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub diverged: bool,
+    /// The first field in which they differ, such as `shards[3].values["k"]`, or else empty.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub field: String,
     /// Whether the evidence is what the servers' views show.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub from_view: bool,

@@ -14,6 +14,10 @@ pub struct Stretch {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub counted_since: Option<u64>,
+    /// Whether a service without `links` has had no call of a consensus layer either.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_consensus: bool,
     /// The servers that the test waits for.
     pub behind: Vec<u64>,
     /// The wait chain, starting at the test. Alternatively, a test call that had no effect and its

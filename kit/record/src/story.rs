@@ -44,6 +44,10 @@ pub struct Story {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub account: Vec<String>,
+    /// The words of a search that shows more, and the time at which it should begin.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub search: Option<(String, Option<u64>)>,
 }
 
 /// The metadata of a key history: its key, and counts of the omitted calls.

@@ -466,6 +466,21 @@ fn a_broken_rule_shows_its_step_and_what_it_undoes_without_filler() {
 }
 
 #[test]
+fn a_history_has_both_copies_of_a_write_and_the_calls_of_the_wrong_handler() {
+    let mut run = TraceBuilder::new();
+    run.operation(0, "x", "");
+    for (n, value) in (100..).zip(["", "x", "xa", "xax", "xaxb", "xaxbc"]) {
+        run.state(0, n, &format!(r#"rows={{"k": "{value}", "other": "{}"}}"#, "-".repeat(30)));
+    }
+    run.operation(0, "", "xaxbc");
+    // The last handler has the number of its call, which has begun seven events ago.
+    let (handler, text) = (run.t - 7_000_000, "Db.Relay 2");
+    run.add(Some(0), json!({"kind": "call", "of": handler, "message": 1, "text": text}));
+    let texts = [r#""" → "x""#, r#""xa" → "xax""#, "Relay 2"];
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &texts);
+}
+
+#[test]
 fn a_history_has_the_change_that_lost_a_write_however_many_follow() {
     let mut run = TraceBuilder::new();
     run.operation(0, "precious", "");

@@ -278,7 +278,7 @@ fn a_call_without_effect_lists_its_rpcs_in_order() {
     }
     run.add(0, None, 0, What::Failure);
     let expected = [
-        "change(2) returned at 4.00 s, after these calls:",
+        "test: change(2) returned at 4.00 s, after these calls:",
         "  - at 2.00 s: Get 7 ⇒ 1 from S2 (a.rs:9)",
         "  - from 3.00 s to 4.00 s: 2× Put 7 ⇒ no reply from S2, then 2 (a.rs:9)",
     ];
@@ -667,6 +667,8 @@ fn only_active_faults_are_listed() {
         run.fault(Fault::Begin { kind, servers: Parties(0b1), others: Parties(0b10) });
         run.fault(Fault::Expires { at });
     }
+    // The run has no S4.
+    run.fault(Fault::Begin { kind: "cut", servers: Parties(0b10000), others: Parties(0b1) });
     for side in [0b0011, 0b1100] {
         run.fault(Fault::Partition { servers: Parties(side), sides: 2 });
     }

@@ -11,8 +11,8 @@ use super::Progress;
 use super::sections::Sections;
 
 enum StuckKind {
-    /// A call of the test has returned without its effect. These lines list its RPCs.
-    NoEffect(Vec<String>),
+    /// A call of the test has returned without its effect. Each list has a call and its RPCs.
+    NoEffect(Vec<Vec<String>>),
     /// The test waits for a call on a server that it has killed.
     KilledServer(u64),
     Deadlock,
@@ -63,8 +63,9 @@ pub(super) fn summarize(progress: &Progress) -> Stretch {
     sections.period
 }
 
-fn no_effect(sections: &mut Sections, calls: Vec<String>) {
-    sections.period.chain = calls;
+fn no_effect(sections: &mut Sections, mut calls: Vec<Vec<String>>) {
+    sections.period.chain = calls.remove(0);
+    sections.period.history = calls;
     sections.period.has_returned = true;
 }
 

@@ -121,6 +121,10 @@ impl<'a> Sections<'a> {
         self.period.counted_since = Some(*counted_since);
         self.period.links = links;
         self.progress.add_consensus_layer(&mut self.period, retries, client);
+        if self.period.links.is_empty() {
+            self.period.counted_since = Some(service_calls.last_return);
+            self.period.lacks_consensus = !service_calls.layers.has_calls(true);
+        }
     }
 
     /// Adds the calls between servers that go on, and those that have stopped.

@@ -186,6 +186,8 @@ impl<'a> Briefs<'a> {
             Kind::Local if step.continuation.is_none() && !is_only_change(step) => false,
             // The same line makes most changes of a key.
             _ if self.evidence.key_info.is_some() => !self.shown.iter().any(has_site),
+            // The caller may have made the change, after the reply.
+            _ if self.evidence.named.is_divergence => true,
             // The name of a method says where its handler is.
             Kind::Arrival => {
                 rank == 0 && *step.changes[0].site == *site && self.evidence.named.breach.is_none()

@@ -168,7 +168,8 @@ fn heading(period: &Stretch, end: u64) -> String {
     if let Some(since) = period.counted_since.map(fmt_secs)
         && period.links.is_empty()
     {
-        return format!("no RPC has returned since {since}, except in the consensus layer");
+        let exception = if period.lacks_consensus { "" } else { ", except in the consensus layer" };
+        return format!("no RPC has returned since {since}{exception}");
     }
     let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
     match (&period.links[..], &period.stopped[..]) {

@@ -8,6 +8,7 @@ use crate::selection::scoring::Candidate;
 use crate::selection::{evidence, key_history};
 use crate::steps::run_stats::Run;
 use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party, ServerChange};
+use crate::text::changes::last_field;
 use crate::text::heuristics::{self, Counter};
 use crate::text::payload;
 use crate::text::rejections::refusal;
@@ -135,9 +136,29 @@ impl Named {
         self.steps.extend(last_restart(run, id).filter(|&restart| restart > wrong));
         if breach.diverged {
             self.steps.extend(key_history::recovery_steps(run, wrong, 0));
+            self.add_differing_field(run, breach);
         } else if breach.related.is_empty() && run[wrong].kind != Kind::Restart {
             self.add_writers(run, breach, wrong);
         }
+    }
+
+    /// Adds the last change of the field on each replica, up to the step at which it was compared.
+    fn add_differing_field(&mut self, run: &Run, breach: &Breach) {
+        let Some((name, item)) = last_field(&breach.field) else { return };
+        // `describe` may nest the field in other ways than `show_replica`, so ignore its parents.
+        let item = payload::plain(item).replace(' ', "");
+        let is_of_field = |it: &Change| {
+            let text = [&*it.path, &it.old, &it.new].concat().replace(' ', "");
+            let has_item =
+                text.contains(&format!("[{item}]")) || text.contains(&format!("{item}:"));
+            text.contains(name) && (item.is_empty() || has_item)
+        };
+        let known = self.steps.len();
+        for &(id, time) in breach.related.iter().chain([&(breach.server, breach.nanos)]) {
+            let end = evidence::step_at(run, id, time).map_or(0, |step| step + 1);
+            self.add_last_change(run, id, end, &is_of_field);
+        }
+        self.is_complete = self.steps.len() > known;
     }
 
     fn add_writers(&mut self, run: &Run, breach: &Breach, wrong: usize) {

@@ -35,6 +35,16 @@ pub(crate) fn change_field(change: &Change) -> Field {
     }
 }
 
+/// Returns the last name in a path, and its item: `values` and `"k"` for `shards[3].values["k"]`.
+pub(crate) fn last_field(path: &str) -> Option<(&str, &str)> {
+    let (rest, item) =
+        path.strip_suffix(']').and_then(|it| it.rsplit_once('[')).unwrap_or((path, ""));
+    let mut names = rest.rsplit('.').filter_map(|part| part.split('[').next());
+    let name = names.find(|name| name.starts_with(char::is_alphabetic))?;
+    // `log[5..]` stands for new items, which a different change may have added.
+    Some((name, if item.ends_with("..") { "" } else { item }))
+}
+
 #[cfg(test)]
 mod tests {
     #[test]

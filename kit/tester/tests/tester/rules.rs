@@ -284,7 +284,8 @@ fn run_diverging_replicas(fails: bool) -> Option<ChildOutput> {
 #[test]
 fn replicas_must_agree_at_an_index_X() {
     let Some(output) = run_diverging_replicas(false) else { return };
-    output.assert_contains(&[DIVERGENCE, "hint: check that a command has the same effect"]);
+    let hint = "hint: check that a command has the same effect";
+    output.assert_contains(&[DIVERGENCE, "S1 or a different replica breaks", hint]);
 }
 
 #[test]

@@ -21,12 +21,18 @@ const ALL_ROUNDS: Duration = Duration::from_secs(300);
 
 /// Begins changes, and stops the controller of each change one call later than the previous
 /// one. `proceed` gets the service, the stopped controller and the group that joins or
-/// leaves. Ends when a controller completes its change before it stops.
-fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, Stopped, Gid)) {
+/// leaves. Ends when a controller completes its change before it stops. Reports say `how` it stops.
+fn stop_everywhere(
+    ctx: &Context,
+    make: MakeServer,
+    how: &str,
+    proceed: impl Fn(&Harness, Stopped, Gid),
+) {
     let h = Harness::with_group_1(ctx, make, Net::Reliable, Some(1000));
     let gid = h.new_gid();
     h.start_group(gid);
     let load = Load::start(&h, CLIENTS);
+    let mut earlier = String::new();
     for calls in 0.. {
         // A controller with more calls has more rounds, so each round has its own time.
         ctx.set_limit((ctx.elapsed() + ROUND).min(ALL_ROUNDS));
@@ -35,14 +41,17 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
         join_or_leave(&mut next, gid);
         let new = next.clone();
         match controller.stop_after(calls, move |controller| controller.change_to(&new)) {
-            Some(stopped) => proceed(&h, stopped, gid),
+            Some(stopped) => {
+                proceed(&h, stopped, gid);
+                earlier = format!(" (an earlier controller {how} before its call {})", calls + 1);
+            }
             None => {
                 ensure_eq!(
                     controller.query(),
                     next,
-                    WrongResult { index: next.num },
-                    "the change is not complete, although change_config_to has returned; the \
-                     result of query()"
+                    NoEffect { waiting: "init_controller", waiting: "change_config_to" },
+                    "the change is not complete, although change_config_to has returned{earlier}; \
+                     the result of query()"
                 );
                 break;
             }
@@ -57,7 +66,7 @@ fn stop_everywhere(ctx: &Context, make: MakeServer, proceed: impl Fn(&Harness, S
 fn crash_X() {
     tester::test("Test: controllers crash", |ctx| {
         ctx.checks_rules("shardkv1:7,2,4,8");
-        stop_everywhere(ctx, reference(), |h, stopped, gid| {
+        stop_everywhere(ctx, reference(), "crashed", |h, stopped, gid| {
             stopped.crash();
             read_a_shard_that_stays(ctx, h, gid);
             h.controller().init();
@@ -86,7 +95,7 @@ fn read_a_shard_that_stays(ctx: &Context, h: &Harness, gid: Gid) {
 fn come_back_X() {
     tester::test("Test: old controllers come back", |ctx| {
         ctx.checks_rules("shardkv1:5,4,6");
-        stop_everywhere(ctx, reference(), |h, stopped, gid| {
+        stop_everywhere(ctx, reference(), "paused", |h, stopped, gid| {
             let controller = h.controller();
             controller.init();
             for _ in 0..labrt::rng().between(1, 3) {
@@ -96,7 +105,7 @@ fn come_back_X() {
                 ensure_eq!(
                     controller.query(),
                     next,
-                    WrongResult { index: next.num },
+                    NoEffect { waiting: "init_controller", waiting: "change_config_to" },
                     "the change is not complete, although the next controller's change_config_to \
                      has returned; the result of query()"
                 );

@@ -1,26 +1,24 @@
 //! Maps servers to replica groups, and separates a service's RPCs from its consensus layer's.
 
-use std::collections::BTreeSet;
-
+use crate::steps::layers::Layers;
 use crate::steps::run_stats::Run;
 use crate::steps::{LATE_NANOS, Party, Step};
 use crate::text::servers::group;
 
 pub(crate) struct Groups<'a> {
     run: &'a Run,
-    /// The services that clients or other groups call.
-    public_services: BTreeSet<&'a str>,
+    layers: Layers,
 }
 
 impl<'a> Groups<'a> {
     pub(crate) fn new(run: &'a Run) -> Self {
-        let mut groups = Groups { run, public_services: BTreeSet::new() };
+        let mut groups = Groups { run, layers: Layers::default() };
         for step in run.steps.all.iter() {
             if let Some(call) = &step.call
                 && step.party != Party::Network
-                && groups.group_of(&call.caller) != groups.group_of(&step.party)
             {
-                groups.public_services.insert(&call.service);
+                let is_inside = groups.group_of(&call.caller) == groups.group_of(&step.party);
+                groups.layers.record(&call.service, is_inside, step.is_client_call());
             }
         }
         groups
@@ -33,8 +31,8 @@ impl<'a> Groups<'a> {
     }
 
     pub(super) fn is_service_call(&self, step: &Step) -> bool {
-        !step.is_superseded
-            && step.call.as_ref().is_some_and(|call| self.public_services.contains(&*call.service))
+        let call = step.call.as_ref().filter(|_| !step.is_superseded);
+        call.is_some_and(|call| self.layers.is_consensus(&call.service) == Some(false))
     }
 
     /// Returns the latest earlier call between a step's server and a different group, such as a
@@ -49,15 +47,12 @@ impl<'a> Groups<'a> {
         })
     }
 
-    fn consensus_calls(&self) -> impl Iterator<Item = &'a Step> {
-        let calls =
-            self.run.steps.all.iter().filter(|step| step.call.is_some() && !step.is_superseded);
-        calls.filter(|step| !self.public_services.is_empty() && !self.is_service_call(step))
-    }
-
+    /// Returns the name of the consensus layer, if a service runs above it.
     pub(crate) fn consensus_service(&self) -> Option<&'a str> {
-        let call = self.consensus_calls().find(|step| !step.is_client_call())?.call.as_ref()?;
-        Some(&call.service)
+        let calls = self.run.steps.all.iter().filter_map(|step| step.call.as_ref());
+        let mut services =
+            calls.map(|call| &*call.service).filter(|_| self.layers.has_calls(false));
+        services.find(|it| self.layers.is_consensus(it) == Some(true))
     }
 
     /// Returns whether a different server had become the group's leader before a call's reply.

@@ -56,13 +56,15 @@ impl KeyHistory<'_> {
 
     /// Returns the recent changes of the key on the server that has answered, and the last one there
     /// that has removed a suspect write. Adds the last change by another server's call, anywhere.
+    /// But if that server has got the write's value twice, returns only these two steps.
     fn value_changes(&self) -> Vec<usize> {
         let KeyHistory { run, target, .. } = *self;
         let read = &run[target.read];
         let lost = self.suspect_writes.first().and_then(|write| write.value).unwrap_or_default();
         let is_lost = read.reply.as_ref().is_some_and(|it| !it.contains(lost));
         let loses = |it: &Change| is_lost && it.old.contains(lost) && !it.new.contains(lost);
-        let (mut recent, mut loss, mut transfer) = (Vec::new(), None, None);
+        let count = |text: &str| if lost.is_empty() { 0 } else { text.matches(lost).count() };
+        let (mut recent, mut gains, mut loss, mut transfer) = (Vec::new(), Vec::new(), None, None);
         for &index in run.distinct_steps.iter().rev().take_while(|&&it| it >= run.service_start) {
             let step = &run[index];
             // The whole description changes if a server says only that it is locked.
@@ -78,10 +80,20 @@ impl KeyHistory<'_> {
                 if read.party.server() == Some(*server) {
                     recent.push(index);
                     loss = loss.or(loses(change).then_some(index));
+                    gains.extend((count(&change.new) > count(&change.old)).then_some(index));
                 }
             }
         }
+        if !is_lost && gains.len() == 2 {
+            return gains;
+        }
         recent.dedup();
-        recent.into_iter().take(RECENT_CHANGES).chain(loss).chain(transfer).collect()
+        recent.truncate(RECENT_CHANGES);
+        // The step that has brought the value matters more than a later write.
+        if let Some(&gain) = gains.first().filter(|it| !is_lost && !recent.contains(it)) {
+            recent.pop();
+            recent.push(gain);
+        }
+        recent.into_iter().chain(loss).chain(transfer).collect()
     }
 }

@@ -46,7 +46,7 @@ impl Coverage {
                 &self.over_budget,
                 "too large to read: search a shorter range with --time or LAB_TIME",
             ),
-            (&self.locked_servers, "locked: let `describe` take only locks that are held briefly"),
+            (&self.locked_servers, "locked, so a line may have the changes of several steps"),
         ] {
             let names = Vec::from_iter(servers.get().iter().map(|server| format!("S{server}")));
             if !names.is_empty() {

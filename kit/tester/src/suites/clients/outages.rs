@@ -1,8 +1,11 @@
 //! Checks that neither clerks nor servers give up on calls during a long outage.
 
+use std::sync::Arc;
+
 use super::large_data::Store;
 use super::snapshot_restore::{check_value_with_hint, fault_injector, parties};
 use crate::faults::{CALL_TIMEOUT, Fault, Kind, Parties};
+use crate::for_suites::Shared;
 use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
 
 const HINT: &str = "calls must wait until the outage ends: look for a limit on retries, or for a \
@@ -48,27 +51,34 @@ pub(crate) fn check_outage<N: Node, S: Store>(
     change: impl FnOnce(),
 ) {
     let context = group.context();
+    // The hint fits only a call that has returned during the outage.
+    let hint = Arc::new(Shared::new(Some(HINT)));
     // A clerk's constructor may call the servers, so it runs before the outage.
-    let mut calls: Vec<Box<dyn FnOnce() + Send>> = Vec::new();
+    let mut calls: Vec<(String, Box<dyn FnOnce() + Send>)> = Vec::new();
     for &key in keys {
-        let reader = client();
+        let (reader, read_hint) = (client(), Arc::clone(&hint));
         reader.create(key, "old");
-        calls.push(Box::new(move || check_value_with_hint(&reader, key, "old", Some(HINT))));
+        let read = move || check_value_with_hint(&reader, key, "old", || read_hint.get());
+        calls.push((format!("client {key}"), Box::new(read)));
         for (number, &write) in writes.iter().enumerate() {
-            let writer = client();
+            let (writer, hint) = (client(), Arc::clone(&hint));
             let key = format!("{key}{number}");
-            calls.push(Box::new(move || {
+            let name = format!("client {key}");
+            let call = move || {
                 write(&writer, &key, "new");
-                check_value_with_hint(&writer, &key, "new", Some(HINT));
-            }));
+                let hint = hint.get();
+                check_value_with_hint(&writer, &key, "new", || hint);
+            };
+            calls.push((name, Box::new(call)));
         }
     }
     // The delay bounds the cost of a clerk that retries without a pause.
     let delay = Kind::SlowReplies.up_to(ms(50)).against(Parties::CLIENTS);
     fault_injector(group).set(outages.iter().copied().chain([delay]));
     change();
-    let callers = Vec::from_iter(calls.into_iter().map(|call| context.spawn("client", call)));
+    let callers = Vec::from_iter(calls.into_iter().map(|(name, call)| context.spawn(name, call)));
     wait_out_outage(context);
+    hint.with(Option::take);
     fault_injector(group).calm();
     for caller in callers {
         wait_for("a reply after the outage", CALL_TIMEOUT, || caller.is_finished().then_some(()));

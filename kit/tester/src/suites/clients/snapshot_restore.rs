@@ -178,16 +178,16 @@ pub(crate) fn fault_injector<N: Node>(group: &Cluster<N>) -> Faults {
 
 #[track_caller]
 pub(crate) fn check_value(client: &impl Store, key: &str, expected: &str) {
-    check_value_with_hint(client, key, expected, None);
+    check_value_with_hint(client, key, expected, || None);
 }
 
-/// Like [`check_value`], with a possible cause of a wrong value.
+/// Like [`check_value`], with a possible cause of a wrong value. Calls `hint` after the read.
 #[track_caller]
 pub(crate) fn check_value_with_hint(
     client: &impl Store,
     key: &str,
     expected: &str,
-    hint: Option<&str>,
+    hint: impl FnOnce() -> Option<&'static str>,
 ) {
     let found = client.fetch(key);
     let value = found.as_deref().unwrap_or_default();
@@ -195,7 +195,7 @@ pub(crate) fn check_value_with_hint(
         return;
     }
     let mut finding = finding!(WrongResult { key, expected, found: value });
-    finding.hints.extend(hint.map(str::to_owned));
+    finding.hints.extend(hint().map(str::to_owned));
     let message = if found.is_some() {
         format!("{}: expected {expected:?}, received {value:?}", client.describe_fetch(key))
     } else {

@@ -70,7 +70,7 @@ fn check_puts<N: Node, C: Clerk>(harness: &Harness<N, C>) {
         let reader = harness.make_clerk(harness.all());
         readers.push(harness.cluster().context().spawn(format!("reader {first}"), move || {
             for client in (first..CLIENT_COUNT).step_by(READER_COUNT) {
-                check_value_with_hint(&reader, &key_of(client), "x", Some(LOST_PUT_HINT));
+                check_value_with_hint(&reader, &key_of(client), "x", || Some(LOST_PUT_HINT));
             }
         }));
     }
