@@ -1,13 +1,17 @@
 //! Torture tests: hard tests beyond the course's, for any implementation.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
 use labrpc::Latency;
+use labrt::stall::{self, Stop};
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::Net;
 use tester::clients::cast::BUSY;
 use tester::clients::{Store, check_client_outages};
 use tester::faults::{Crashes, Faults, Kind};
-use tester::kv::{Mix, append, crowd};
+use tester::kv::{Mix, append, check_call_rates, crowd};
+use tester::{Net, ms};
 
 use crate::harness::{harness, reference};
 
@@ -25,6 +29,12 @@ fn shared_keys_X() {
             h.cluster().network().set_latency(Latency::round_trip(round_trip, round_trip));
             h.cluster().set_reliable(true);
         }
+        // Random calls seldom repeat a put after another client has changed the value.
+        let [client, rival] = [h.make_clerk([0]), h.make_clerk([0])];
+        client.put("equal puts", "x");
+        rival.put("equal puts", "y");
+        client.put("equal puts", "x");
+        client.check("equal puts", "x");
         let clients = Mix::start(&h);
         sleep(Duration::from_secs(10));
         clients.stop();
@@ -50,11 +60,76 @@ fn walk_X() {
     });
 }
 
+/// The handler of a write stalls before its first, second or third lock. Meanwhile the clerk
+/// repeats the write, and another client appends to the key before and after that.
+#[test]
+fn stalled_handler_X() {
+    tester::test("Test: a request is repeated while its handler stalls", |ctx| {
+        ctx.checks_rules("kvsrv:3,9,11");
+        let faults = Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        let [mut writer, mut rival] = [h.make_clerk([0]), h.make_clerk([0])];
+        writer.record_as(0);
+        rival.record_as(1);
+        rival.put("k", "old");
+        let (write, lock) = (ctx.each_of(&[append, Store::create]), ctx.each_of(&[1, 2, 3]));
+
+        // The call fails although its request arrives. The retry waits for `connect`.
+        faults.set([Kind::Late.up_to(ms(0))]);
+        let (context, lock_count) = (ctx.clone(), AtomicUsize::new(0));
+        stall::set(Some(Arc::new(move |&Stop { is_lock, server, site, .. }: &Stop| {
+            if !is_lock || server.is_none() || lock_count.fetch_add(1, Relaxed) + 1 != lock {
+                return Duration::ZERO;
+            }
+            context.describe(move || format!("the test stalls client 0's first request at {site}"));
+            ms(5000)
+        })));
+        let writer = Arc::new(writer);
+        let client = Arc::clone(&writer);
+        let call = ctx.spawn("client 0", move || write(&client, "k", "new"));
+        sleep(ms(10));
+        writer.disconnect([0]);
+        faults.set([]);
+        rival.append("k", " before");
+        writer.connect([0]);
+        call.join();
+        rival.append("k", " after");
+        faults.calm();
+        sleep(ms(100));
+        rival.get("k");
+    });
+}
+
+/// All replies are lost for a while, so two clerks repeat a put and an append many times. Copies of
+/// the second clerk's earlier gets arrive in between.
+#[test]
+fn lost_replies_X() {
+    tester::test("Test: two writes are repeated many times", |ctx| {
+        ctx.checks_rules("kvsrv:2,3,6");
+        let faults = Faults::new(ctx);
+        let h = harness(ctx, reference(), Net::Reliable);
+        let [mut writer, mut rival] = [h.make_clerk([0]), h.make_clerk([0])];
+        writer.record_as(0);
+        rival.record_as(1);
+        faults.set([Kind::Repeated.up_to(ms(2000))]);
+        (0..20).for_each(|_| drop(rival.get("k")));
+        faults.set([]);
+        faults.inject(Kind::LostReplies.up_to(ms(50)), ms(3000));
+        let put = ctx.spawn("client 0", move || writer.put("k", "put"));
+        sleep(ms(100));
+        rival.append("k", " appended");
+        put.join();
+        rival.get("k");
+    });
+}
+
 #[test]
 fn sizes_X() {
     tester::test("Test: many keys, large values, odd texts", |ctx| {
         ctx.checks_rules("kvsrv:9,10");
-        harness(ctx, reference(), Net::Reliable).check_sizes(Crashes::Never);
+        let h = harness(ctx, reference(), Net::Reliable);
+        check_call_rates(&h);
+        h.check_sizes(Crashes::Never);
     });
 }
 

@@ -132,3 +132,31 @@ pub(crate) fn mem_many_appends(ctx: &Context, make: MakeServer) {
     );
     client.delete();
 }
+
+/// One clerk overwrites, extends and reads one key again and again, which needs no more memory.
+#[test]
+fn many_requests_X() {
+    tester::test_alone("Test: memory does not grow with the number of requests", |ctx| {
+        ctx.checks_rules("kvsrv:7");
+        const ROUNDS: usize = 1000;
+        let h = harness(ctx, reference(), Net::Reliable);
+        let client = h.make_clerk([0]);
+        let [before, after] = [10, ROUNDS].map(|rounds| {
+            for _ in 0..rounds {
+                client.clerk().put("k", "v");
+                client.clerk().append("k", "w");
+                client.clerk().get("k");
+            }
+            sleep(10 * SETTLE_TIME);
+            ALLOCATOR.settled_bytes()
+        });
+        // A server that keeps an id for every call of one kind needs twice as much.
+        let limit = before + 4 * ROUNDS;
+        ensure!(
+            after <= limit,
+            TooCostly { expected: limit, found: after },
+            "the server uses too much memory: {before} -> {after} bytes after {ROUNDS} puts, \
+             appends and gets of one clerk and one key; the limit is {limit} (rule 7)"
+        );
+    });
+}

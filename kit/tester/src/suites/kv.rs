@@ -46,7 +46,7 @@ pub use self::generic::{Generic, append_to_one_key};
 pub use self::history::{Client, Harness, KvCalls, Mix};
 pub use self::many_clients::crowd;
 pub use self::put_hash::PutHash;
-pub use self::speed::speed;
+pub use self::speed::{check_call_rates, speed};
 use crate::faults::Machine;
 use crate::{Context, Node, Setup, clients};
 

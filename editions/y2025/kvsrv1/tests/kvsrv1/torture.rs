@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use labrpc::Latency;
+use labrt::stall::{self, Stop};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::clients::cast::BUSY;
@@ -42,10 +43,13 @@ fn shared_keys_X() {
 #[test]
 fn races_X() {
     tester::test("Test: puts race", |ctx| {
-        ctx.checks_rules("kvsrv1:1,2,5");
+        ctx.checks_rules("kvsrv1:1,2,5,9");
         let h = harness(ctx, reference(), Net::Reliable);
         h.cluster().network().set_latency(Latency::round_trip(ms(1), ms(1)));
         for version in 0..50 {
+            // At first each thread stalls before each lock, so all handlers pass one lock before any
+            // takes the next. Only the first race creates the key, so it must not depend on luck.
+            stall::set((version < 2).then(|| Arc::new(|_: &Stop| ms(1)) as _));
             let puts = h.spawn_clients(4, move |_, client| client.put("k", "same", version));
             let mut results = Vec::from_iter(puts.into_iter().map(Helper::join));
             results.sort_by_key(Result::is_err);

@@ -1,11 +1,11 @@
-//! Checks that a key/value service executes sequential operations fast enough.
+//! Checks that a key/value service executes operations fast enough.
 
-use labrt::time::Duration;
+use labrt::time::{Duration, Instant};
 
 use super::appends::{check_clnt_appends, element};
 use super::clerk::Clerk;
-use super::history::Harness;
-use crate::{Node, Stopwatch, note_call};
+use super::history::{Client, Harness};
+use crate::{Node, Stopwatch, ensure, note_call};
 
 const APPEND_COUNT: usize = 1000;
 
@@ -34,4 +34,34 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
 
     check_clnt_appends(0, &clerk.get("x"), APPEND_COUNT);
     taken.assert_at_most(MAX_TIME_PER_OP * APPEND_COUNT as u32, APPEND_COUNT);
+}
+
+/// Checks that the service executes at least 30 gets, 30 puts and 30 appends per second. The rules
+/// do not say how many clients call, so it is enough if either one client or ten reach this rate.
+#[doc(hidden)]
+#[track_caller]
+pub fn check_call_rates<N: Node, C: Clerk>(harness: &Harness<N, C>) {
+    const CALLS: usize = 30;
+    let check = |name: &str, call: fn(&Client<C>)| {
+        let time_with = |clients: usize| {
+            let times = harness.spawn_clients_and_wait(clients, move |_, client| {
+                // A clerk's first call may have to find the server.
+                call(client);
+                let begin = Instant::now();
+                (0..CALLS).for_each(|_| call(client));
+                begin.elapsed()
+            });
+            times.into_iter().max().unwrap_or_default() / (clients * CALLS) as u32
+        };
+        let found = time_with(1);
+        ensure!(
+            found <= MAX_TIME_PER_OP || time_with(10) <= MAX_TIME_PER_OP,
+            TooCostly { expected: MAX_TIME_PER_OP, found, timed: true },
+            "without faults, each {name} takes {found:.0?}, so the service executes fewer than 30 \
+             per second, even with ten clients"
+        );
+    };
+    check("put", |client| client.put("rate", "x"));
+    check("append", |client| drop(client.append("rate", "x")));
+    check("get", |client| drop(client.get("rate")));
 }
