@@ -6,7 +6,7 @@ use crate::harness::{Harness, MakeServer, reference, rounds};
 
 /// How long most parts wait for a new view, in ping intervals: twice the time after
 /// which a silent server is dead.
-const DEATH: u64 = 2 * viewservice::DEAD_PINGS;
+pub(crate) const DEATH: u64 = 2 * viewservice::DEAD_PINGS;
 
 /// How long the other parts wait.
 pub(crate) const LONG: u64 = 3 * viewservice::DEAD_PINGS;

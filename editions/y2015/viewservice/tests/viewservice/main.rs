@@ -8,10 +8,11 @@
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]
 
+mod cases;
 mod course;
 mod harness;
 mod mine;
 mod random;
 mod sweeps;
 
-tester::parts![("2A", 9), ("X", 7)];
+tester::parts![("2A", 9), ("X", 8)];

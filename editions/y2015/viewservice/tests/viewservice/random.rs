@@ -149,12 +149,18 @@ pub(crate) fn check_changes(h: &Harness) {
 #[test]
 fn flapping_X() {
     tester::test("Test: the backup's link comes and goes", |ctx| {
-        ctx.checks_rules("viewservice:1,5,8");
+        ctx.checks_rules("viewservice:1,3,4,5,8");
         let h = Harness::new(ctx, reference());
         // The first server to ping is not the first in alphabetical order.
         let [backup, primary, _] = &h.servers;
         let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
-        confirm(primary);
+        // The primary's 0 neither confirms view 1 nor tells of a restart.
+        rounds(LONG, || {
+            primary.ping(0);
+            backup.ping(0);
+            false
+        });
+        h.check_rules(primary, None, 1, "rules 1, 3 and 4");
         for is_connected in [true, false].repeat(6) {
             rounds(LONG, || {
                 confirm(primary);
@@ -177,7 +183,7 @@ pub(crate) fn keep_alive(h: &Harness, servers: &[&Pinger]) {
 }
 
 /// An idle server dies, and then the backup or the primary does. The next view has no backup.
-/// When its primary dies too, no server can replace it.
+/// When its primary fails too, no server can replace it.
 #[test]
 fn dead_idle_server_X() {
     tester::test("Test: an idle server dies", |ctx| {
@@ -195,11 +201,15 @@ fn dead_idle_server_X() {
             // With a dead backup in between, the number would be higher.
             h.check(survivor, None, before + 1);
         }
-        keep_alive(&h, &[]);
-        keep_alive(&h, &[idle]);
+        if ctx.each_of(&[false, true]) {
+            b.ping(0);
+        } else {
+            keep_alive(&h, &[]);
+        }
+        keep_alive(&h, &[a, idle]);
         let primary = h.primary();
         ensure!(
-            primary != idle.name,
+            primary == b.name,
             Violation { found: primary, timed: true },
             "{primary:?} became the primary, although it was an idle server without data (rule 2)"
         );
