@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
-use tester::ensure;
+use tester::{ensure, fail};
 
 use crate::harness::Call::{Lock, Unlock};
 use crate::harness::{Client, Harness, PRIMARY, SECOND, reference};
@@ -33,14 +33,13 @@ fn run_clients<T: Send + 'static>(
     sleep(2 * SECOND);
     stop.store(true, Ordering::Relaxed);
     sleep(SECOND);
-    clients.map(|client| {
-        ensure!(
-            client.is_finished(),
+    if let Some(i) = clients.iter().position(|client| !client.is_finished()) {
+        fail!(
             NoProgress { waiting: "the reply to a client" },
-            "a client still waits 3 s after the primary has failed, but the backup must reply"
+            "client {i} still waits 3 s after the primary has failed, but the backup must reply"
         );
-        client.join()
-    })
+    }
+    clients.map(|client| client.join())
 }
 
 /// Each client has locks of its own, so it knows which of them are held.

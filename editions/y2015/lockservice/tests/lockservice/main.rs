@@ -1,5 +1,5 @@
-//! The course's tests of the lock service (lab 1 of 2013), and a harder test, whose name
-//! ends in `X`.
+//! The course's tests of the lock service (lab 1 of 2013), and harder tests, whose names
+//! end in `X`.
 //!
 //! Ported from `lockservice/test_test.go` of MIT 6.824, 2013.
 
@@ -13,5 +13,6 @@ mod mine;
 mod random;
 #[cfg(feature = "fixtures")]
 mod restarts;
+mod slow;
 
-tester::parts![("L1", 12), ("X", 1)];
+tester::parts![("L1", 12), ("X", 3)];

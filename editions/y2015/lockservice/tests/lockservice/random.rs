@@ -54,17 +54,20 @@ impl Model for Locks {
     }
 }
 
+/// Makes a call, and returns it as an operation of client `number`.
+pub(crate) fn record(number: usize, client: &Client, input: Input) -> Operation<Input, bool> {
+    let call = client.ctx.history_time();
+    let output = client.call(input.0, input.1);
+    Operation { client: number, input, call, output, ret: client.ctx.history_time() }
+}
+
 /// Makes random calls, with pauses of up to `pause`. Returns the history of the calls.
 fn random_calls(number: usize, client: &Client, pause: Duration) -> Vec<Operation<Input, bool>> {
     let random_call = |_| {
         sleep(up_to(pause));
         let mut rng = labrt::rng();
         let call = if rng.chance(1, 2) { Call::Lock } else { Call::Unlock };
-        let lock = ["a", "b"][rng.below(2) as usize];
-        let begin = client.ctx.history_time();
-        let output = client.call(call, lock);
-        let ret = client.ctx.history_time();
-        Operation { client: number, input: (call, lock), call: begin, output, ret }
+        record(number, client, (call, ["a", "b"][rng.below(2) as usize]))
     };
     (0..CALLS).take_while(|_| !client.ctx.ends_early()).map(random_call).collect()
 }
@@ -114,7 +117,7 @@ fn fail_once(ctx: &Context, faults: &Faults, make: MakeServer) -> Vec<Operation<
 }
 
 /// Checks the history. If it is wrong, the failure bundle has a page that shows it.
-fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> (CheckResult, Finding) {
+pub(crate) fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> (CheckResult, Finding) {
     let mut finding = tester::finding!(WrongHistory);
     let report = check_operations_verbose(&Locks, history, Limits::REPLAYABLE);
     let result = match report.verdict {
