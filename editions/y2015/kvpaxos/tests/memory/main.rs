@@ -81,12 +81,13 @@ fn many_requests_X() {
         // A server that keeps an id for every put, or for every get, needs twice as much.
         const BYTES_PER_PAIR: usize = 4 * SERVERS;
         ctx.extend_limit_on_progress();
-        let base = memory_after(ctx, FEW);
-        if memory_after(ctx, SOME) <= base + SOME * BYTES_PER_PAIR {
+        let puts_first = ctx.each_of(&[true, false]);
+        let base = memory_after(ctx, FEW, puts_first);
+        if memory_after(ctx, SOME, puts_first) <= base + SOME * BYTES_PER_PAIR {
             return;
         }
         // Bounded memory may also grow for a while, so only a long series can fail the test.
-        let found = memory_after(ctx, MANY);
+        let found = memory_after(ctx, MANY, puts_first);
         let limit = base + MANY * BYTES_PER_PAIR;
         let hint = "call `done`, and remember only the latest request of each clerk";
         ensure!(
@@ -98,17 +99,20 @@ fn many_requests_X() {
     });
 }
 
-/// Returns how many bytes new servers hold after this many pairs of a put and a get.
+/// Returns how many bytes new servers hold after this many puts, and as many gets.
 ///
 /// The simulator's own memory grows with the calls, so this counts what killing the servers frees.
-fn memory_after(ctx: &Context, pairs: usize) -> usize {
+fn memory_after(ctx: &Context, pairs: usize, puts_first: bool) -> usize {
     const TIME_FOR_THREADS_TO_END: Duration = Duration::from_secs(10);
     let h = harness(ctx, reference(), SERVERS);
     // A server without requests need not call `done`, so each has a clerk.
     let clerks = Vec::from_iter(h.all().map(|server| h.make_clerk_for([server])));
-    for clerk in clerks.iter().cycle().take(pairs) {
-        clerk.put("k", "v");
-        clerk.check("k", "v");
+    clerks[0].put("k", "v");
+    // One `done` covers all earlier instances, so only the last series shows a missing one.
+    for is_put in [puts_first, !puts_first] {
+        for clerk in clerks.iter().cycle().take(pairs) {
+            if is_put { clerk.put("k", "v") } else { clerk.check("k", "v") }
+        }
     }
     sleep(TIME_FOR_THREADS_TO_END);
     let with_servers = ALLOCATOR.settled_bytes();
