@@ -89,6 +89,7 @@ fn waiting_calls_X() {
         }
         let history = std::mem::take(&mut *history.lock());
         check_history(ctx, &cluster, history);
+        scene.check_own_calls(&Arc::new(make_clerk(&cluster)), &[Store::create]);
         // Only the linearizability check after the run gets this hint. A wrong balance fails above.
         ctx.hint(WRONG_REPLY_HINT);
     });
