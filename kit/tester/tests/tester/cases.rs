@@ -1,7 +1,7 @@
 //! Tests `test_cases`: one run for each case, their selection, and reports from a replay.
 
 use tester::programs::Account;
-use tester::scenario::test_cases;
+use tester::scenario::{test_cases, test_random_cases};
 use tester::{ChildOutput, ChildTest, Context, fail};
 
 /// Case 0 omits case 2, and case 1 is not whole. The case that `WRONG_CASE` names fails, and the one
@@ -116,4 +116,19 @@ fn a_broken_rule_is_the_verdict_only_if_the_run_fails() {
     for part in [r#""kind":"no_progress""#, r#""sentence":"two have won""#] {
         assert!(line.contains(part), "{line}");
     }
+}
+
+#[test]
+fn each_random_case_has_its_own_numbers_and_can_be_repeated() {
+    let numbers = |seed: &str, edits: &str| {
+        let play = |_: &Context| printing::to_stderr(format!("plays {} \n", labrt::rand_value(8)));
+        let child =
+            ChildTest::new().arg("--nocapture").env("LAB_SEED", seed).env("LAB_EDITS", edits);
+        let output = child.run(|| test_random_cases("Test: random cases", 3, play))?;
+        Some(Vec::from_iter(played(&output).split_whitespace().map(str::to_owned)))
+    };
+    let Some(mut all) = numbers("1", "") else { return };
+    assert_eq!(numbers("1", "case:2").unwrap(), all[2..]);
+    all.extend(numbers("2", "").unwrap());
+    assert_eq!(std::collections::BTreeSet::from_iter(&all).len(), 6, "{all:?}");
 }
