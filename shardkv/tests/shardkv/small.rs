@@ -27,10 +27,15 @@ const MAX_FAULT_DURATION: Duration = ms(5000);
 /// The longest delay of a message during such a fault.
 const MAX_DELAY: Duration = ms(200);
 
+/// Most followers start an election after this time without a leader.
+const ELECTION_TIMEOUT: Duration = ms(1000);
+
 #[derive(Clone, Copy)]
 enum Event {
     /// All servers of this group crash, and restart at once.
     Crash(usize),
+    /// The servers of this group lose contact, so its next leader may not know the last commit.
+    Election(usize),
     /// A fault hits the calls that this group gets from the other one.
     Network(Kind, usize),
     /// The earlier requests between the groups arrive again.
@@ -41,6 +46,7 @@ impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match *self {
             Event::Crash(g) => write!(f, "group {} restarts", gid(g)),
+            Event::Election(g) => write!(f, "the servers of group {} lose contact", gid(g)),
             Event::Network(kind, g) => {
                 write!(f, "the fault {:?} hits the calls to group {}", kind.name(), gid(g))
             }
@@ -61,10 +67,11 @@ fn small_moves_X() {
                 cases.push(Some((save, Event::Network(kind, g))));
             }
             cases.push(Some((save, Event::Crash(g))));
+            cases.push(Some((save, Event::Election(g))));
         }
     }
     test_cases("Test: small cases, a fault during a handover", cases, |ctx, case| {
-        ctx.checks_rules("shardkv:19,7,8,18,27");
+        ctx.checks_rules("shardkv:19,7,8,17,18,27");
         play(ctx, case);
     });
 }
@@ -137,6 +144,9 @@ fn schedule(
         begun.store(true, Ordering::Relaxed);
         match event {
             Event::Crash(g) => faults.inject(Kind::Crash.of(groups[g]), Duration::ZERO),
+            Event::Election(g) => {
+                faults.inject(Kind::Deaf.of(groups[g]).against(groups[g]), ELECTION_TIMEOUT);
+            }
             Event::Network(kind, g) => {
                 let fault = |kind: Kind| kind.of(groups[g]).against(groups[1 - g]).up_to(MAX_DELAY);
                 // The fault must last for some retries in the next change. That comes later if the
