@@ -65,7 +65,7 @@ impl<N: Node> WaitingCalls<'_, N> {
             let client = Arc::clone(client);
             let call = context.spawn("client", move || {
                 write(&client, &key, "a");
-                check_value_with_hint(&*client, &key, "a", Some(WRONG_REPLY_HINT));
+                check_value_with_hint(&*client, &key, "a", || Some(WRONG_REPLY_HINT));
             });
             let has_call = self.admit_request();
             context.cover("a client's earlier command gets the index of its call", has_call);
