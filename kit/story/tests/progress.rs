@@ -108,7 +108,7 @@ fn calls_count_from_the_last_fault_and_the_server_that_is_behind_comes_first() {
     }
     let expected = [
         "at 5.00 s, S2 is connected again, after a cut at 0.00 s",
-        "calls in the 5.00 s since 5.00 s (a … b means first a, later b):",
+        "recent calls, counted since 5.00 s (a … b means first a, later b):",
         "50× S0 → S2 Append, one per 100 ms (similar to S3)",
         "  term=4, prev=500 … 451 ⇒ 49× ok=false; 1× no reply",
         "  sent at a.rs:7",

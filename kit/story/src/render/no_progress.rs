@@ -164,14 +164,14 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     lines
 }
 
-fn heading(period: &Stretch, end: u64) -> String {
+fn heading(period: &Stretch) -> String {
     if let Some(since) = period.counted_since.map(fmt_secs)
         && period.links.is_empty()
     {
         let exception = if period.lacks_consensus { "" } else { ", except in the consensus layer" };
         return format!("no RPC has returned since {since}{exception}");
     }
-    let (length, since) = (fmt_secs(end.saturating_sub(period.since)), fmt_secs(period.since));
+    let since = fmt_secs(period.since);
     match (&period.links[..], &period.stopped[..]) {
         // Only the summaries of earlier releases have this sentence without a service's calls.
         ([], _) if period.inside.is_some() => {
@@ -181,7 +181,7 @@ fn heading(period: &Stretch, end: u64) -> String {
         ([], _) => {
             "no recent calls, apart from any to an unreachable server; the last ones:".to_owned()
         }
-        (links, _) => format!("calls in the {length} since {since}{}:", legend(links)),
+        (links, _) => format!("recent calls, counted since {since}{}:", legend(links)),
     }
 }
 
@@ -222,7 +222,7 @@ fn is_busiest(period: &Stretch, link: &Link) -> bool {
 }
 
 fn call_lines(period: &Stretch, end: u64, max_lines: usize, annotate: Annotate) -> Vec<String> {
-    let mut lines = vec![heading(period, end)];
+    let mut lines = vec![heading(period)];
     let mut blocks = Vec::new();
     let mut earlier = Vec::new();
     let mut site = String::new();

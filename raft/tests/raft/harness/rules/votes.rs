@@ -189,7 +189,8 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
         let own = if voters.contains(&me) { "" } else { "its own vote is missing, and " };
         format!("it leads term {term}, but {own}nobody except {} has voted for it", names(&voters))
     });
-    Err(broken
-        .or_wrong_message(reply)
-        .or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
+    // A server that wins in the step that begins its election has had no reply.
+    let has_waited = step.before().is_some_and(|before| before.term == term);
+    let broken = if has_waited { broken.or_wrong_message(reply) } else { broken };
+    Err(broken.or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
 }
