@@ -74,14 +74,14 @@ fn stalled_handler_X() {
         rival.put("k", "old");
         let (write, lock) = (ctx.each_of(&[append, Store::create]), ctx.each_of(&[1, 2, 3]));
 
-        // The call fails although its request arrives. The retry waits for `connect`.
+        // The call fails although its request arrives. After 10 ms, a retry waits for `connect`.
         faults.set([Kind::Late.up_to(ms(0))]);
         let (context, lock_count) = (ctx.clone(), AtomicUsize::new(0));
         stall::set(Some(Arc::new(move |&Stop { is_lock, server, site, .. }: &Stop| {
             if !is_lock || server.is_none() || lock_count.fetch_add(1, Relaxed) + 1 != lock {
                 return Duration::ZERO;
             }
-            context.describe(move || format!("the test stalls client 0's first request at {site}"));
+            context.describe(move || format!("the test stalls a thread of the server at {site}"));
             ms(5000)
         })));
         let writer = Arc::new(writer);

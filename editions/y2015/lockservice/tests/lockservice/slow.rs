@@ -40,7 +40,7 @@ fn late_forward_X() {
         faults.set([Kind::Bursts.of(backup).against(primary).up_to(SECOND)]);
         let late = ctx.spawn("client 0", move || calls.map(|call| record(0, &one, call)));
         sleep(ms(10));
-        // The old primary still replies, or else its client turns to the backup at once.
+        // If the primary is deleted, its client's call fails at once. Otherwise it still replies.
         if ctx.each_of(&[false, true]) {
             h.servers().network().delete_server(h.servers().names()[PRIMARY].clone());
         }

@@ -211,7 +211,8 @@ fn dead_idle_server_X() {
         ensure!(
             primary == b.name,
             Violation { found: primary, timed: true },
-            "{primary:?} became the primary, although it was an idle server without data (rule 2)"
+            "the primary is {primary:?}, but it must stay {:?}: no other server has the data (rule 2)",
+            b.name
         );
     });
 }

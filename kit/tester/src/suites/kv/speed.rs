@@ -36,7 +36,7 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     taken.assert_at_most(MAX_TIME_PER_OP * APPEND_COUNT as u32, APPEND_COUNT);
 }
 
-/// Checks that the service executes at least 30 gets, 30 puts and 30 appends per second. The rules
+/// Checks that the service executes at least 30 calls per second, for each kind of call. The rules
 /// do not say how many clients call, so it is enough if either one client or ten reach this rate.
 #[doc(hidden)]
 #[track_caller]

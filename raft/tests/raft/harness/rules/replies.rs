@@ -24,7 +24,7 @@ pub(super) fn a_later_leader_is_followed(
         if let Some(request) = step.request()
             && (request.sender, request.number("term")) == (leader.server, Some(term))
             && is_from_a_leader(&request)
-            && step.reply_number("term").is_some_and(|reply| reply < term)
+            && reply_term(step).is_some_and(|reply| reply < term)
             && servers.is_known(step.server)
         {
             let method = request.method;
@@ -37,10 +37,8 @@ pub(super) fn a_later_leader_is_followed(
 }
 
 pub(super) fn a_rejection_has_the_own_term(_: &Memory, step: &Step, _: &Servers) -> Verdict {
-    if let Some((before, reply)) = step.before().zip(step.reply_number("term"))
+    if let Some((before, reply)) = step.before().zip(reply_term(step))
         && reply < before.term
-        // With both fields, `term` may repeat that of the request.
-        && step.reply_number("current_term").is_none()
         && let Some(request) = step.request()
         && let Some(term) = request.number("term").filter(|&term| term < before.term)
     {
@@ -50,4 +48,9 @@ pub(super) fn a_rejection_has_the_own_term(_: &Memory, step: &Step, _: &Servers)
         )));
     }
     Ok(())
+}
+
+/// In a reply with both fields, `term` may repeat that of the request.
+fn reply_term(step: &Step) -> Option<u64> {
+    step.reply_number("current_term").or(step.reply_number("term"))
 }

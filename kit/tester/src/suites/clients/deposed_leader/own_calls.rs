@@ -68,9 +68,13 @@ impl<N: Node> WaitingCalls<'_, N> {
                 check_value_with_hint(&*client, &key, "a", || Some(WRONG_REPLY_HINT));
             });
             let has_call = self.admit_request();
-            context.cover("a client's earlier command gets the index of its call", has_call);
             // A retry gets the next index. That matters if the new leader began with a no-op.
-            self.admit_request();
+            let is_reached = self.admit_request() || has_call;
+            let situation = "a client's earlier command gets the index of its call";
+            context.cover(situation, is_reached);
+            if !is_reached {
+                self.warn_of_miss(situation);
+            }
             self.reconnect(self.groups[g], old);
             call
         });
