@@ -667,8 +667,9 @@ fn only_active_faults_are_listed() {
         run.fault(Fault::Begin { kind, servers: Parties(0b1), others: Parties(0b10) });
         run.fault(Fault::Expires { at });
     }
-    // The run has no S4.
-    run.fault(Fault::Begin { kind: "cut", servers: Parties(0b10000), others: Parties(0b1) });
+    // The run has only S0 to S3, but S4 may still boot.
+    run.fault(Fault::Begin { kind: "cut", servers: Parties(0xfff0), others: Parties(0b1) });
+    run.fault(Fault::Begin { kind: "lag", servers: Parties(0b10000), others: Parties(0b1) });
     for side in [0b0011, 0b1100] {
         run.fault(Fault::Partition { servers: Parties(side), sides: 2 });
     }
@@ -679,7 +680,7 @@ fn only_active_faults_are_listed() {
         run.lines()[..2],
         [
             "at 0.00 s, S0 is connected again, after a cut at 0.00 s;",
-            "  faults now: partition S1 | S2 S3, loss (between S0 and S1)"
+            "  faults now: partition S1 | S2 S3, loss (between S0 and S1), lag"
         ]
     );
 }
