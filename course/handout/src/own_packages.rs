@@ -82,7 +82,7 @@ fn member_list<'a>(root: &'a mut DocumentMut, name: &str) -> Option<&'a mut Arra
 }
 
 /// Cargo reports an invalid manifest itself, so it counts as empty here.
-fn read_manifest(package: &Path) -> DocumentMut {
+pub(crate) fn read_manifest(package: &Path) -> DocumentMut {
     manifest::read(&package.join("Cargo.toml")).unwrap_or_default()
 }
 

@@ -105,7 +105,7 @@ pub(crate) fn merge(
 
 /// Returns the names of a package's dependencies.
 fn dependencies_of(package: &Path) -> Vec<String> {
-    let manifest = manifest::read(&package.join("Cargo.toml")).unwrap_or_default();
+    let manifest = crate::own_packages::read_manifest(package);
     let mut names = Vec::new();
     for kind in ["dependencies", "dev-dependencies", "build-dependencies"] {
         names.extend(manifest::entries(manifest.get(kind)).map(|(name, _)| name.to_owned()));
