@@ -154,7 +154,7 @@ fn flapping_X() {
         // The first server to ping is not the first in alphabetical order.
         let [backup, primary, _] = &h.servers;
         let confirm = |server: &Pinger| drop(server.ping(h.view().viewnum));
-        // The primary's 0 neither confirms view 1 nor tells of a restart.
+        // The primary's 0 neither confirms view 1 nor reports a restart.
         rounds(LONG, || {
             primary.ping(0);
             backup.ping(0);
