@@ -166,7 +166,8 @@ impl<N: Node> WaitingCalls<'_, N> {
             if self.phase() != Phase::Sent {
                 return false;
             }
-            sleep(ms(10));
+            // The rate limit delays the request, for example if each save writes a long log.
+            sleep(ms(10) + labrt::work::delay());
             let is_saved = contains(&group.raft_state_of(old), text);
             if !is_saved {
                 // The logs did not match yet, so the new leader must backtrack.
