@@ -41,10 +41,12 @@ pub fn has_line(root: &str) -> bool {
 
 /// Links the tester into the unit tests of the lab with this `lib.rs`.
 pub(crate) fn with_tester_import(root: &str) -> String {
-    let labstd = "\nextern crate labstd as std;\n";
+    let Some(labstd) = root.find("\nextern crate labstd as std;\n") else { return root.to_owned() };
+    // The import gets its own paragraph, because rustfmt would swap it with an adjacent one.
+    let end = root[labstd..].find("\n\n").map_or(root.len(), |length| labstd + length + 1);
     let tester = "\n// Keeps `cargo test` from saying \"ok\" if no unit test has run.\n\
                   #[cfg(test)]\nextern crate tester as _;\n";
-    root.replacen(labstd, &format!("{labstd}{tester}"), 1)
+    [&root[..end], tester, &root[end..]].concat()
 }
 
 /// Describes the feature or version that a dependency requires but its facade does not provide.
