@@ -72,7 +72,8 @@ fn stalled_handler_X() {
         writer.record_as(0);
         rival.record_as(1);
         rival.put("k", "old");
-        let (write, lock) = (ctx.each_of(&[append, Store::create]), ctx.each_of(&[1, 2, 3]));
+        let writes = [append, Store::create];
+        let (write, lock) = (ctx.each_of(&writes), ctx.each_of(&[1, 2, 3]));
 
         // The call fails although its request arrives. After 10 ms, a retry waits for `connect`.
         faults.set([Kind::Late.up_to(ms(0))]);
