@@ -73,11 +73,13 @@ fn stalled_handler_X() {
         rival.record_as(1);
         rival.put("k", "old");
         let writes = [append, Store::create];
-        let (write, lock) = (ctx.each_of(&writes), ctx.each_of(&[1, 2, 3]));
+        let write = ctx.each_of(&writes);
+        let lock = ctx.each_of(&[1, 2, 3]);
 
         // The call fails although its request arrives. After 10 ms, a retry waits for `connect`.
         faults.set([Kind::Late.up_to(ms(0))]);
-        let (context, lock_count) = (ctx.clone(), AtomicUsize::new(0));
+        let context = ctx.clone();
+        let lock_count = AtomicUsize::new(0);
         stall::set(Some(Arc::new(move |&Stop { is_lock, server, site, .. }: &Stop| {
             if !is_lock || server.is_none() || lock_count.fetch_add(1, Relaxed) + 1 != lock {
                 return Duration::ZERO;
