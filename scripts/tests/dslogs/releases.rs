@@ -96,6 +96,7 @@ fn a_finding_round_trips() {
         "eace5ac8/compared",
         "95548709/values",
         "3b2d0141/involved",
+        "9c8ef891/field",
     ];
     for bundle in bundles.chain(later.map(String::from)) {
         let stored = read(&bundle, "finding.json");
@@ -116,6 +117,8 @@ fn a_trace_summary_round_trips() {
         ("95548709/values", false),
         ("3b2d0141/calls", true),
         ("3b2d0141/omitted", true),
+        ("9c8ef891/field", false),
+        ("9c8ef891/no-rpcs", true),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();

@@ -13,11 +13,12 @@ fn results_are_merged_without_loss() {
         (include_str!("../releases/edfd5597/results.json"), "2 runs, 2 failed"),
         (include_str!("../releases/1367befd/results.json"), "2 runs, 2 failed"),
         (include_str!("../releases/a4c7f734/results.json"), "2 runs, 2 failed"),
+        (include_str!("../releases/9c8ef891/results.json"), "1 run passed with a broken rule"),
     ] {
         let sandbox = Sandbox::new();
         std::fs::write(sandbox.path("old.json"), stored).unwrap();
         let output = sandbox.bare_command("merge old.json --json new.json").output().unwrap();
-        ChildOutput::new(output).assert(1, &[sum]);
+        ChildOutput::new(output).assert(sum.ends_with("failed").into(), &[sum]);
         assert_kept(&serde_json::from_str(stored).unwrap(), &sandbox.json("new.json"), "results");
     }
 }
@@ -38,6 +39,7 @@ fn reports_of_earlier_releases_are_read() {
         include_str!("../releases/5f734aa7/report.jsonl"),
         include_str!("../releases/95548709/report.jsonl"),
         include_str!("../releases/3b2d0141/report.jsonl"),
+        include_str!("../releases/9c8ef891/report.jsonl"),
     ];
     for line in reports.into_iter().flat_map(|report| report.split_inclusive('\n')) {
         let stored: Value = serde_json::from_str(line).unwrap();
@@ -53,6 +55,9 @@ fn reports_of_earlier_releases_are_read() {
         assert_eq!(test["failures"][0]["place"], stored["place"]);
         if let Some(finding) = stored.get("finding") {
             assert_kept(finding, &test["failures"][0]["finding"], "finding");
+        }
+        for field in ["is_broken_rule", "text"] {
+            assert_eq!(test["warnings"][0][field], stored["warning"][field]);
         }
         for (fault, occurred) in stored["coverage"]["faults"].as_object().into_iter().flatten() {
             assert_eq!(test["coverage"]["faults"][fault], u64::from(occurred == true), "{fault}");

@@ -55,6 +55,7 @@ fn status_shows_the_results_that_a_release_has_kept() {
         ("1367befd", 2024, &["kvsrv 2 0 of 10 0 of 3 "]),
         ("a4c7f734", 2024, &["kvsrv 2 0 of 10 0 of 3 ", "raft _X 3 of 4 3 of 4 ", after_a_skip]),
         ("d7ad1e86", 2024, &["raft 3A 3 of 3 108 of 108 "]),
+        ("9c8ef891", 2026, &["warning: 2 runs passed with a broken rule in raft"]),
     ] {
         let folder = workspace_with_results(release, year);
         let root = folder.path();
