@@ -9,11 +9,12 @@
 //! program would report an error.
 
 use labrt::thread;
-use labrt::time::Duration;
+use labrt::time::{Duration, Instant};
 use tester::{Context, ensure, fail};
+use tester_mapreduce::rule;
 
 use crate::outputs::{assert_same, assert_unchanged, remove_outputs};
-use crate::processes::{Ended, LIMIT, Place, Process};
+use crate::processes::{ALONE, Ended, LIMIT, Place, Process, count_running};
 
 /// An application whose calls take 0.3 s each. Its outputs contain the names of all
 /// inputs, so jobs with different inputs have different outputs.
@@ -63,6 +64,12 @@ fn set_stopped(process: &Process, is_stopped: bool) {
         libc::pid_t::try_from(process.id()).expect("the system's process ids fit into `pid_t`");
     // SAFETY: the call touches no memory, and the process is our child.
     unsafe { libc::kill(id, signal) };
+}
+
+fn wake(workers: &[Process]) {
+    for worker in workers {
+        set_stopped(worker, false);
+    }
 }
 
 /// Returns whether a coordinator accepts connections.
@@ -123,15 +130,28 @@ pub(crate) fn next_job_is_right(context: &Context, old_workers: OldWorkers) -> V
         remove_outputs(&place.job());
     }
     let mut second = coordinator(&place, new);
-    let mine: Vec<Process> = (0..2).map(|_| place.worker(APP)).collect();
+    let mut mine: Vec<Process> = (0..2).map(|_| place.worker(APP)).collect();
     pause(1000);
-    let wake = || workers.iter().for_each(|worker| set_stopped(worker, false));
     if let OldWorkers::Stopped = old_workers {
-        wake();
+        wake(&workers);
     }
-    let has_ended = second.ends_within(LIMIT);
+    let begin = Instant::now();
+    while !second.ends_within(Duration::from_millis(50)) && begin.elapsed() < LIMIT {
+        // An old worker may legally do the tasks of the new job.
+        let running = count_running(&mut mine) + count_running(&mut workers);
+        if running == 0 && !second.ends_within(ALONE) && place.read_output() != Ok(expected(new)) {
+            for worker in mine {
+                worker.end_within(LIMIT).assert_success("mrworker");
+            }
+            fail!(
+                NoProgress { waiting: "the second job", hint: rule::NO_EARLY_EXIT.hint() },
+                "all workers have exited, but the next job lacks its outputs {ALONE:?} later"
+            );
+        }
+    }
+    let has_ended = second.has_ended();
     let output = place.read_output();
-    wake();
+    wake(&workers);
     let end = |workers: Vec<Process>| -> Vec<Ended> {
         workers.into_iter().map(|worker| worker.end_within(LIMIT)).collect()
     };

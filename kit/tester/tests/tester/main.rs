@@ -9,6 +9,8 @@ mod cases;
 mod cluster;
 mod counter;
 mod crash_points;
+#[cfg(unix)]
+mod early_stop;
 mod failure_grouping;
 mod faults;
 mod filters;

@@ -126,7 +126,7 @@ struct Disks {
 
 impl Disks {
     fn new(storage: Storage) -> Self {
-        let directory = || labrt::outside(TempDir::new).expect("the system can create a directory");
+        let directory = || tester::programs::temp_folder(TempDir::new).expect("a directory");
         let directory = (storage == Storage::Directories).then(directory);
         Disks { directory, disks: Mutex::default(), crash_point: Mutex::default() }
     }

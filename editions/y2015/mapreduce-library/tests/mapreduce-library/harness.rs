@@ -20,7 +20,7 @@ pub(crate) const FOLDER_PREFIX: &str = ".mr-library-job-";
 
 /// Creates the folder of a job.
 pub(crate) fn job_folder() -> TempDir {
-    labrt::outside(|| TempDir::with_prefix(FOLDER_PREFIX)).expect("a folder")
+    tester::programs::temp_folder(|| TempDir::with_prefix(FOLDER_PREFIX)).expect("a folder")
 }
 
 /// Emits each word, without a value.
