@@ -11,7 +11,6 @@
 use labrt::thread;
 use labrt::time::{Duration, Instant};
 use tester::{Context, ensure, fail};
-use tester_mapreduce::rule;
 
 use crate::outputs::{assert_same, assert_unchanged, remove_outputs};
 use crate::processes::{ALONE, Ended, LIMIT, Place, Process, count_running};
@@ -144,8 +143,9 @@ pub(crate) fn next_job_is_right(context: &Context, old_workers: OldWorkers) -> V
                 worker.end_within(LIMIT).assert_success("mrworker");
             }
             fail!(
-                NoProgress { waiting: "the second job", hint: rule::NO_EARLY_EXIT.hint() },
-                "all workers have exited, but the next job lacks its outputs {ALONE:?} later"
+                NoProgress { waiting: "the second job" },
+                "all workers have exited; {ALONE:?} later, the next job has not ended, and its \
+                 outputs are missing or wrong"
             );
         }
     }

@@ -48,7 +48,7 @@ const COUNT_SUFFIXES: [&str; 6] =
 /// Removes the lines that the text does not show.
 pub(crate) fn strip_noise(output: &str) -> String {
     let mut kept: Vec<&str> = Vec::new();
-    let mut lines = output.lines().map(str::trim_end);
+    let mut lines = output.lines().map(str::trim_end).peekable();
     while let Some(line) = lines.next() {
         let repeats_empty_line =
             || line.is_empty() && kept.last().is_none_or(|last| last.is_empty());
@@ -56,7 +56,10 @@ pub(crate) fn strip_noise(output: &str) -> String {
             || line.ends_with(SLOW_TEST_SUFFIX);
         if line == "running 0 tests" {
             lines.find(|line| line.starts_with("test result: "));
-        } else if !is_cargo_status(line) && !is_slow_test_note && !repeats_empty_line() {
+        } else if is_slow_test_note {
+            // A note may be wrapped, or end with a command.
+            while lines.next_if(|line| line.starts_with("  ")).is_some() {}
+        } else if !is_cargo_status(line) && !repeats_empty_line() {
             kept.push(line);
         }
     }
@@ -234,7 +237,7 @@ mod tests {
 
     #[test]
     fn the_progress_of_a_long_test_is_left_out() {
-        let output = "still running after 10 s: a, 7 operations\nnote: to save time, b\n\
+        let output = "still running after 10 s: a, 7 operations\n    a command\nnote: to save time, b\n\
                       test a has been running for over 60 seconds\ntest a ... ok\n";
         assert_eq!(strip_noise(output), "test a ... ok");
     }

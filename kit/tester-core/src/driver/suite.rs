@@ -20,7 +20,8 @@ struct State {
 
 pub(super) fn mark_started(test: &TestName) {
     STATE.with(|state| {
-        state.has_finished.insert(test.path.clone(), false);
+        // A twin may have its verdict before its turn.
+        state.has_finished.entry(test.path.clone()).or_insert(false);
         if test.path > state.last_started {
             state.last_started.clone_from(&test.path);
         }
@@ -49,7 +50,7 @@ pub(super) fn unfinished() -> Vec<&'static TestName> {
             Some(has_finished) => !has_finished,
             // A plain `#[test]` never calls the tester. libtest starts tests in the order of their
             // paths, so `log::truncates` counts as finished when `raft::votes_2A` has started.
-            None => is_provided(test) || test.path > state.last_started,
+            None => test.path > state.last_started,
         });
     });
     tests
@@ -57,5 +58,7 @@ pub(super) fn unfinished() -> Vec<&'static TestName> {
 
 /// Returns whether a test comes with its lab: a course test, a twin or a torture test.
 pub(super) fn is_provided(test: &TestName) -> bool {
-    (name::tag(&test.path).is_some() || test.is_twin()) && !test.is_student_test()
+    // A student's `log::tests::case_1` also seems to end in a tag.
+    let is_own = test.is_student_test() || test.path.split("::").any(|module| module == "tests");
+    (name::tag(&test.path).is_some() || test.is_twin()) && !is_own
 }
