@@ -58,9 +58,21 @@ impl Job<'_> {
             );
         }
         self.machine.outputs();
-        self.failure.with(|failure| *failure = (Some(check), threads));
+        let lock_holder = self.coordinator.describe_lock_holder();
+        self.failure.with(|failure| {
+            failure.check = Some(check);
+            failure.message.clone_from(&message);
+            failure.threads = threads;
+            failure.lock_holder = lock_holder;
+        });
         self.prepare_report();
         tester::raise(finding, message)
+    }
+
+    /// Fails the test, and ends its report with the first lines in which two outputs differ.
+    fn fail_with(&self, check: Check, (finding, lines): (Finding, String), message: String) -> ! {
+        self.failure.with(|failure| failure.difference = lines);
+        self.fail(check, finding, message)
     }
 
     /// Runs the checks of a torture test.
@@ -177,8 +189,8 @@ impl Job<'_> {
 
     /// Checks that sorted lines are the expected ones.
     pub fn compare(&self, lines: &[String], expected: &[String], when: &str) {
-        if let Some((finding, text)) = difference(("yours:", lines), ("expected:", expected)) {
-            self.fail(Check::Lines, finding, format!("{when}, the output is wrong; {text}"));
+        if let Some(found) = difference(("yours:", lines), ("expected:", expected)) {
+            self.fail_with(Check::Lines, found, format!("{when}, the output is wrong"));
         }
     }
 
@@ -241,7 +253,10 @@ impl Job<'_> {
 
     /// Returns the lines of the outputs, and checks that exactly these files exist.
     fn checked_lines(&self, outputs: Outputs, when: &str) -> Vec<String> {
-        self.machine.journal.with(|journal| journal.missing.clone_from(&outputs.missing));
+        self.machine.journal.with(|journal| {
+            journal.missing.clone_from(&outputs.missing);
+            journal.lines = outputs.lines.clone().ok();
+        });
         outputs.lines.unwrap_or_else(|error| {
             let check = match outputs.stray {
                 Some(name) => Check::Stray(name),
@@ -255,8 +270,8 @@ impl Job<'_> {
     fn check_unchanged(&self, before: &[String], program: &str) {
         let when = format!("after the end of {program}");
         let after = self.checked_lines(self.machine.outputs(), &when);
-        if let Some((finding, text)) = difference(("before:", before), ("after:", &after)) {
-            self.fail(Check::Changed, finding, format!("the output has changed {when}; {text}"));
+        if let Some(found) = difference(("before:", before), ("after:", &after)) {
+            self.fail_with(Check::Changed, found, format!("the output has changed {when}"));
         }
     }
 }

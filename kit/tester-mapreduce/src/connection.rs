@@ -76,7 +76,7 @@ impl CoordinatorLink {
         let before = machine.record_state();
         let step = machine.journal.with(|journal| journal.add(self.caller, What::Call(entry)));
         let reply = self.end.transport().call(MethodName::parse(&method)?, argument, None)?;
-        let states = before.zip(machine.record_state()).filter(|(before, after)| before != after);
+        let states = before.zip(machine.record_state());
         machine.journal.with(|journal| {
             if let (What::Call(call), Some(reply)) = (&mut journal.steps[step].what, &reply) {
                 call.reply = Some((journal::now(), reply.content().unwrap_or_default().to_owned()));

@@ -31,11 +31,13 @@ pub(crate) struct Diagnosis {
     pub(crate) task: Option<Task>,
     /// The step that breaks the rule, if that is certain.
     pub(crate) blamed_step: Option<usize>,
+    /// The call that the report should show.
+    pub(crate) call: Option<usize>,
 }
 
 impl Diagnosis {
     fn new(step: usize, text: String) -> Self {
-        Diagnosis { step, text, rule: None, hint: None, task: None, blamed_step: None }
+        Diagnosis { step, text, rule: None, hint: None, task: None, blamed_step: None, call: None }
     }
 
     fn rule(self, rule: Rule) -> Self {
@@ -71,13 +73,15 @@ impl Tasks<'_> {
                 .or(self.find_removed_input())
                 .or(self.find_unreported_output())
                 .or(self.find_early_done())
-                .or(self.find_lost_output()),
+                .or(self.find_lost_output())
+                .or(self.find_lost_line()),
             Some(Check::Status(who)) => self.explain_exit(*who),
             None => self.explain_exit(self.steps[self.journal.panic()?].who),
         };
         let others = [
             self.find_rewrite(),
             self.find_bad_map_call(),
+            self.find_dropped_map_files(),
             self.find_bad_read(),
             self.find_early_reduce(),
             self.find_bad_reduce_call(),

@@ -20,7 +20,7 @@ use crate::journal::{self, Ending, Journal, What, Who};
 use crate::plan::{FileMode, Plan, Site};
 use crate::process::{Machine, Program};
 use crate::recording_app::RecordingApp;
-use crate::{Check, Coordinator, OnClose, Solution, report};
+use crate::{Coordinator, OnClose, Solution, report};
 
 labrt::thread_local! {
     /// The number of jobs that this test thread has started.
@@ -54,8 +54,7 @@ pub struct Job<'a> {
     reports: TaskReports,
     /// A message triggers the next call of `done` early.
     pub(crate) poll_done: Sender<()>,
-    /// The failed check, and where the threads were blocked at that time.
-    pub(crate) failure: Arc<Shared<(Option<Check>, Vec<report::BlockedThread>)>>,
+    pub(crate) failure: Arc<Shared<report::Failure>>,
 }
 
 impl<'a> Job<'a> {
@@ -143,10 +142,7 @@ impl<'a> Job<'a> {
         let failure = Arc::clone(&self.failure);
         let test = self.site.test.clone();
         self.site.test.tell_by(move || {
-            let (check, threads) = failure.get();
-            machine
-                .journal
-                .with(|journal| report::build(&test, journal, check.as_ref(), &threads, &machine))
+            machine.journal.with(|journal| report::build(&test, journal, &failure.get(), &machine))
         });
     }
 

@@ -121,7 +121,7 @@ pub struct Call {
     /// When the worker made the call. All copies of a call have the same time.
     pub sent: f64,
     pub reply: Option<(f64, String)>,
-    /// The steps with the coordinator's states before and after the call, if these differ.
+    /// The steps with the coordinator's states before and after the call, if both were readable.
     pub states: Option<(usize, usize)>,
 }
 
@@ -247,6 +247,10 @@ pub struct Journal {
     pub outputs: Vec<usize>,
     /// The numbers of the outputs that were missing at the latest check.
     pub(crate) missing: Vec<usize>,
+    /// The lines of the outputs at the latest check.
+    pub(crate) lines: Option<Vec<String>>,
+    /// The folder that each process has last opened as a file, and the number of steps until then.
+    pub(crate) opened_folders: BTreeMap<Who, (String, usize)>,
     /// The inode that each process is about to write. After a crash, the entry stays.
     pub(crate) next_write: BTreeMap<Who, u64>,
     /// The files that the test's application has written, each with the worker that ran it.
@@ -315,7 +319,7 @@ impl Journal {
     /// no other call can be the reason.
     pub fn effect(&self, index: usize) -> Option<(&str, &str)> {
         let arrived = self.steps[index].at;
-        let (before, after) = self.steps[index].call()?.states?;
+        let (before, after) = self.steps[index].call()?.states.filter(|it| it.0 != it.1)?;
         let replied = |index: usize| Some(self.steps[index].call()?.reply.as_ref()?.0);
         let is_call = |step: &Step| step.call().is_some();
         let follows_other =

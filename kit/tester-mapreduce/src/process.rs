@@ -175,6 +175,16 @@ impl Program {
         }
         lines
     }
+
+    /// Describes the coordinator's thread that holds the lock of its state, if one does.
+    pub(crate) fn describe_lock_holder(&self) -> Option<String> {
+        let threads = self.process.get()?.threads();
+        self.machine.record_state();
+        let (holder, site) = labrt::sync::blocker()?;
+        let activity = &threads.iter().find(|it| it.thread == holder)?.text;
+        let taken_at = format!("{}:{}", printing::with_slashes(site.file()), site.line());
+        Some(format!("the coordinator holds its lock (taken at {taken_at}) while it {activity}"))
+    }
 }
 
 /// Returns whether a source file belongs neither to the kit nor to the lab's tests.

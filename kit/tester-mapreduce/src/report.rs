@@ -1,12 +1,12 @@
-//! Formats the failure report of a MapReduce job: the first broken rule, the relevant attempts and
-//! steps, and how each process ended.
+//! Formats the failure report of a MapReduce job: the first error, the steps that fit on the screen,
+//! and how far the job has come.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use printing::without_middle;
 use story::{message, plain, state_changes};
 use tester::Context;
-use tester::programs::{Account, shorten};
+use tester::programs::Account;
 
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
@@ -18,94 +18,123 @@ use crate::process::Machine;
 use crate::rule;
 use crate::tasks::{Attempt, Task, Tasks};
 
+/// The rows of a small terminal, without a report's heading and footer, Cargo's error and the prompt.
+const SCREEN_ROWS: usize = 24 - 7;
+
+/// The usual rows of a panic's message and location.
+const PANIC_ROWS: usize = 4;
+
 const SHOWN_ATTEMPTS: usize = 4;
-const SHOWN_STEPS: usize = 6;
+const SHOWN_STEPS: usize = 3;
 const SHOWN_LINES: usize = 4;
 
-/// How many characters to keep at each end of a printed line, a message and the coordinator's
-/// state.
+/// How many characters to keep at each end of a printed line, a message and a field of the
+/// coordinator's state.
 const LINE_CHARS: usize = 45;
 const MESSAGE_CHARS: usize = 70;
-const STATE_CHARS: usize = 220;
+const FIELD_CHARS: usize = 90;
 
 /// A worker is polling for a task if it got this many replies in the last `POLLING_SECS`.
 const POLLING_CALLS: usize = 3;
 const POLLING_SECS: f64 = 10.0;
 
-/// A process, and a line that says where one of its threads is blocked.
-pub(crate) type BlockedThread = (Who, String);
+/// What a failed check has seen. It is empty after a panic, or if the simulator has ended the run.
+#[derive(Clone, Default)]
+pub(crate) struct Failure {
+    pub(crate) check: Option<Check>,
+    pub(crate) message: String,
+    /// The first lines in which two outputs differ.
+    pub(crate) difference: String,
+    /// Each blocked thread's process, and a line that says where it waits.
+    pub(crate) threads: Vec<(Who, String)>,
+    /// A line about the thread that holds the lock of the coordinator's state.
+    pub(crate) lock_holder: Option<String>,
+}
 
-/// Builds a job's failure report. `threads` describes where its threads are blocked.
+/// Builds a job's failure report.
 pub(crate) fn build(
     context: &Context,
     journal: &Journal,
-    check: Option<&Check>,
-    threads: &[BlockedThread],
+    failure: &Failure,
     machine: &Machine,
 ) -> Account {
     if let Some((_, Ending::Panicked)) = journal.end_of(Who::Coordinator) {
         context.explain_in_replay();
     }
     let tasks = Tasks::new(journal);
-    let error = tasks.diagnose(check);
+    let error = tasks.diagnose(failure.check.as_ref());
     let folder = machine.folder.to_string_lossy();
     let view = ReportView::new(&tasks, error.as_ref(), &folder);
-    let mut lines = Vec::new();
-    if check.is_none() {
-        lines.extend(tasks.describe_read_before_panic().into_iter().flatten());
-    }
-    lines.extend(view.format_stalls(machine.stalls.with(|stalls| stalls.is_some())));
-    lines.extend(view.format_attempts());
-    // If an earlier job has changed a file, this job's calls explain nothing.
-    let blamed = error.as_ref().and_then(|error| error.blamed_step);
-    if blamed.is_none_or(|step| journal.steps[step].who != Who::EarlierJob) {
-        lines.extend(view.format_steps());
-    }
-    if view.is_hang || check.is_none() && error.is_none() {
-        lines.extend(view.format_state());
-    }
-    lines.extend(view.printed_lines());
-    lines.extend(view.format_outcome());
-    if view.is_hang {
-        // A worker that polls sleeps between its calls, which does not explain the hang. But if it
-        // has several threads, one may poll while another is deadlocked.
-        let is_idle =
-            |who: Who| view.is_polling(who) && threads.iter().filter(|it| it.0 == who).count() == 1;
-        let stuck = threads.iter().filter(|(who, _)| !is_idle(*who)).map(|(_, line)| line);
-        lines.extend(BTreeSet::from_iter(stuck).into_iter().take(SHOWN_LINES).cloned());
-    }
-    if !are_watched() {
-        lines.push("the tests cannot watch files on this platform, so this report has none".into());
-        if check.is_none() {
-            lines.push("here, a `File::lock` that must wait blocks the whole simulation".into());
-        }
-    }
-    // Abbreviate the job's folder and long random numbers.
-    let short = |line: &str| plain(&line.replace(&*folder, "."));
-    let mut report =
-        Account { lines: lines.iter().map(|line| short(line)).collect(), ..Account::default() };
+    let mut report = Account::default();
     report.needs_linux = machine.mode == FileMode::FileFaults && are_watched();
-    if let Some(error) = error {
+    let mut taken =
+        if failure.check.is_some() { view.rows([&failure.message]) } else { PANIC_ROWS };
+    if let Some(error) = &error {
+        let mut hints = Vec::from_iter(error.hint.clone());
         // If outputs exist although a map task is unfinished, a reduce task has probably started
         // too early. With no pairs to read, it never calls Reduce, so its output is the only sign.
         let is_early = error.rule == Some(rule::COMPLETE_AT_DONE) && !journal.outputs.is_empty();
         if is_early && matches!(error.task, Some(Task::Map(_))) {
-            context.hint(rule::MAPS_FIRST.hint());
+            hints.insert(0, rule::MAPS_FIRST.hint());
         }
-        if let Some(hint) = error.hint {
-            context.hint(hint);
-        } else if let Some(rule) = error.rule {
+        if let Some(rule) = error.rule.filter(|_| error.hint.is_none()) {
             report.rule = Some(rule.name());
             report.sentence = rule.1;
+            taken += view.rows([&rule.to_string()]);
         }
-        report.place = blamed.and_then(|step| journal.steps[step].line());
-        report.fact = error.text.lines().map(short).collect();
+        report.place = error.blamed_step.and_then(|step| journal.steps[step].line());
+        report.fact = error.text.lines().map(|line| view.short(line)).collect();
         // The text of an `expect`, such as "the file is complete", would read as another fact.
-        if let Some(panic) = journal.panic().filter(|_| check.is_none()) {
-            let who = journal.steps[panic].who;
-            report.fact.push(format!("{who} panicked; the next line quotes its message:"));
+        if let Some(panic) = journal.panic().filter(|_| failure.check.is_none()) {
+            let Step { at, who, .. } = &journal.steps[panic];
+            report.fact.push(format!("at {at:.3}, {who} panicked with this message:"));
+        }
+        taken += view.rows(report.fact.iter().chain(&hints));
+        for hint in hints {
+            context.hint(hint);
         }
     }
+
+    // These lines always appear. The others share the rest of the screen.
+    let is_unexplained = failure.check.is_none() && error.is_none();
+    let is_race_test = machine.stalls.with(|stalls| stalls.is_some());
+    let mut before = Vec::new();
+    if is_unexplained {
+        before.extend(tasks.describe_read_before_panic());
+    }
+    if is_race_test {
+        before.extend(view.format_stalls(is_race_test));
+    }
+    let mut after = Vec::new();
+    let has_worker_panicked =
+        journal.panic().is_some_and(|it| journal.steps[it].who != Who::Coordinator);
+    if view.is_hang || is_unexplained && !has_worker_panicked {
+        after.extend(view.format_state(failure.lock_holder.is_some()));
+    }
+    after.extend(failure.lock_holder.clone().or_else(|| view.format_threads(&failure.threads)));
+    after.extend(view.printed_lines());
+    if !are_watched() {
+        after.push("the tests cannot watch files on this platform, so this report has none".into());
+        if failure.check.is_none() {
+            after.push("here, a `File::lock` that must wait blocks the whole simulation".into());
+        }
+    }
+    let closing = [view.format_progress(), view.format_outputs(), failure.difference.clone()];
+    let mut room =
+        SCREEN_ROWS.saturating_sub(taken + view.rows(before.iter().chain(&after).chain(&closing)));
+    let steps = view.format_steps(error.as_ref(), room);
+    room = room.saturating_sub(view.rows(&steps));
+    let random_stall = if is_race_test { Vec::new() } else { view.format_stalls(is_race_test) };
+    for lines in [view.format_attempts(), view.format_endings(), random_stall] {
+        if let Some(rest) = room.checked_sub(view.rows(&lines)) {
+            room = rest;
+            before.extend(lines);
+        }
+    }
+    for text in [&before[..], &steps, &after, &closing].concat() {
+        report.lines.extend(text.lines().map(|line| view.short(line)));
+    }
+
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
     let worker = view.actors.iter().find(|who| matches!(who, Who::Worker(_)));
     report.search = line.map(str::to_owned).or(worker.map(|worker| format!("\"{worker}\"")));
@@ -122,7 +151,7 @@ struct ReportView<'a> {
     is_hang: bool,
     /// The attempts of the diagnosed task.
     attempts: Vec<&'a Attempt<'a>>,
-    /// Their workers, the process of the last step, and the caller of a handler that panics.
+    /// Their workers, the process of the last step, and the caller of a call that matters.
     actors: BTreeSet<Who>,
 }
 
@@ -139,8 +168,42 @@ impl<'a> ReportView<'a> {
         }
         let mut actors = BTreeSet::from_iter(attempts.iter().map(|attempt| attempt.worker));
         actors.extend(steps.last().map(|step| step.who));
+        actors.extend(error.and_then(|error| Some(steps[error.call?].who)));
         actors.extend(tasks.journal.panicked_call.and_then(|call| Some(steps.get(call)?.who)));
         ReportView { tasks, folder, steps, is_hang, attempts, actors }
+    }
+
+    /// Abbreviates the job's folder and long random numbers.
+    fn short(&self, line: &str) -> String {
+        plain(&line.replace(self.folder, "."))
+    }
+
+    /// Estimates the rows of texts on a small terminal. The tester indents each line, and adds a
+    /// function's name to each source line.
+    fn rows<'t>(&self, texts: impl IntoIterator<Item = &'t String>) -> usize {
+        let mut rows = 0;
+        for line in texts.into_iter().flat_map(|text| text.lines()) {
+            let line = format!("    {}", self.short(line).replace(".rs:", " in `function`.rs:"));
+            rows += printing::wrap(&line, printing::MIN_COLUMNS).lines().count();
+        }
+        rows
+    }
+
+    /// Says where the threads of a job that does not end are blocked.
+    fn format_threads(&self, threads: &[(Who, String)]) -> Option<String> {
+        let is_pending = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
+        let done = self.steps.iter().rfind(|step| matches!(step.what, What::Done(_)));
+        let is_blocked = self.steps.iter().any(is_pending)
+            || done.is_none_or(|step| matches!(step.what, What::Done(None)));
+        // A worker that polls sleeps between its calls, which does not explain the hang. But if it
+        // has several threads, one may poll while another is deadlocked.
+        let is_idle = |who: Who| match who {
+            Who::Coordinator => !is_blocked,
+            _ => self.is_polling(who) && threads.iter().filter(|it| it.0 == who).count() == 1,
+        };
+        let stuck = threads.iter().filter(|(who, _)| !is_idle(*who)).map(|(_, line)| line.as_str());
+        let lines = Vec::from_iter(BTreeSet::from_iter(stuck).into_iter().take(SHOWN_LINES));
+        self.is_hang.then(|| lines.join("\n"))
     }
 
     /// Returns whether a worker still calls the coordinator, apart from heartbeats.
@@ -195,15 +258,15 @@ impl<'a> ReportView<'a> {
         }
     }
 
-    /// Formats the attempts of the diagnosed task, and the latest other attempts.
-    fn format_attempts(&self) -> Vec<String> {
+    /// Counts the finished tasks.
+    fn format_progress(&self) -> String {
         let tasks = self.tasks;
         let is_finished = |task: &Task| {
             tasks.attempts_of(*task).any(|it| it.report.is_some_and(|step| step < self.steps.len()))
         };
         let finished = tasks.maps().filter(is_finished).count();
         let mut line = format!(
-            "from {:.3} to the error, the job finished {finished} of {} maps",
+            "from {:.3} to the error, workers finished {finished} of {} maps",
             tasks.journal.begin,
             tasks.maps().count()
         );
@@ -213,29 +276,18 @@ impl<'a> ReportView<'a> {
             let finished = seen.iter().copied().filter(is_finished).count();
             line += &format!(" and {finished} of {} reduces", seen.len());
             if !empty.is_empty() {
-                let others = counted(empty.len(), "other reduce task");
-                line += &format!(" (Map emitted no key for {others})");
+                line += &format!(" with keys (Map emitted none for {} more)", empty.len());
             }
         }
-        let mut lines = vec![line];
-        let mut shown = self.attempts.clone();
-        for attempt in tasks.attempts.iter().rev().filter(|it| it.start < self.steps.len()) {
-            if shown.len() < 3 && shown.iter().all(|it| it.start != attempt.start) {
-                shown.push(attempt);
-            }
-        }
-        shown.sort_by_key(|attempt| attempt.start);
-        if let Some(width) = shown.iter().map(|it| tasks.name(it.task).len()).max() {
-            lines.push(format!("  {:width$}  worker     from    until", "task"));
-            for attempt in shown {
-                lines.push(format!(
-                    "  {:width$}  {}",
-                    tasks.name(attempt.task),
-                    self.attempt_row(attempt)
-                ));
-            }
-        }
-        lines
+        line
+    }
+
+    /// Formats the attempts of the diagnosed task, if it has several.
+    fn format_attempts(&self) -> Vec<String> {
+        let [first, _, ..] = self.attempts[..] else { return Vec::new() };
+        let rows = self.attempts.iter().map(|attempt| self.attempt_row(attempt));
+        let title = format!("attempts of {}:", self.tasks.name(first.task));
+        with_title(&title, rows.collect())
     }
 
     fn attempt_row(&self, attempt: &Attempt<'_>) -> String {
@@ -248,14 +300,12 @@ impl<'a> ReportView<'a> {
             Some(what) => what.to_string(),
             None => "no report has arrived".to_owned(),
         };
-        let until = until.map(|step| format!("{:.3}", steps[step].at)).unwrap_or_default();
-        let number = attempt.worker.number();
-        let from = steps[attempt.start].at;
-        format!("{number:6} {from:8.3} {until:>8}  {outcome}")
+        let until = until.map(|step| format!(" to {:.3}", steps[step].at)).unwrap_or_default();
+        format!("  {} from {:.3}{until}: {outcome}", attempt.worker, steps[attempt.start].at)
     }
 
-    /// Formats the relevant calls and faults in chronological order.
-    fn format_steps(&self) -> Vec<String> {
+    /// Formats the most relevant call or fault, and the next ones that fit into `room` rows.
+    fn format_steps(&self, error: Option<&Diagnosis>, room: usize) -> Vec<String> {
         let end = self.steps.len();
         let last_call = |who: Who, end: usize| {
             let is_own = |call: &Call| !self.tasks.is_heartbeat(call) || self.is_hang;
@@ -287,26 +337,41 @@ impl<'a> ReportView<'a> {
         let own_faults = faults.iter().filter(|&&it| self.actors.contains(&self.steps[it].who));
         // The more important steps come first.
         let mut chosen = Vec::from_iter(panicked);
-        chosen.extend(self.steps.last().and_then(|step| last_call(step.who, end)));
-        chosen.extend(changing.iter().take(2).chain(latest.first()).chain(own_faults.take(2)));
+        chosen.extend(error.and_then(|error| error.call));
+        if self.is_hang {
+            chosen.extend(latest.iter().take(2));
+        } else {
+            chosen.extend(self.steps.last().and_then(|step| last_call(step.who, end)));
+        }
+        chosen.extend(own_faults.take(2));
         for attempt in self.attempts.iter().rev() {
             chosen
                 .extend(last_call(attempt.worker, attempt.start).into_iter().chain(attempt.report));
         }
-        chosen.extend(changing.iter().chain(latest.get(1)).chain(faults.first()));
-        let mut shown = BTreeSet::new();
-        for index in chosen {
-            if shown.len() < SHOWN_STEPS && index < end {
-                shown.insert(index);
+        // Other calls do not explain what one worker has computed, or what has happened to a file.
+        let blamed = error.and_then(|error| error.blamed_step);
+        let is_about_order = error.is_some_and(|it| it.rule.is_some() && it.task.is_some());
+        if panicked.is_some() || is_about_order && blamed.is_none() && !self.is_hang {
+            chosen.extend(changing.iter().chain(latest.first()));
+        }
+        chosen.extend(faults.first());
+        let mut shown = BTreeMap::new();
+        for index in chosen.into_iter().filter(|&index| index < end) {
+            let mut text = self.step_text(index);
+            if let Some(change) = self.steps[index].call().and(self.state_diff(index)) {
+                text += &format!("\n    then: {change}");
+            }
+            let fits = self.rows(shown.values().chain([&text])) < room;
+            // If the verdict has the step to blame, no call is essential.
+            if shown.len() < SHOWN_STEPS && (fits || shown.is_empty() && blamed.is_none()) {
+                shown.insert(index, text);
             }
         }
-        let mut lines = Vec::new();
-        for index in shown {
-            lines.push(self.step_text(index));
-            let change = self.state_diff(index).filter(|_| self.steps[index].call().is_some());
-            lines.extend(change.map(|change| format!("    then: {change}")));
+        // If an earlier job has changed a file, this job's calls explain nothing.
+        if blamed.is_some_and(|step| self.tasks.steps[step].who == Who::EarlierJob) {
+            return Vec::new();
         }
-        with_title("some calls and faults:", lines)
+        with_title("some calls and faults:", shown.into_values().collect())
     }
 
     /// Describes how a step changed the coordinator's state.
@@ -366,15 +431,22 @@ impl<'a> ReportView<'a> {
         }
     }
 
-    fn format_state(&self) -> Option<String> {
+    /// Formats the last state that the test could read.
+    fn format_state(&self, is_locked: bool) -> Option<String> {
         let step = self.steps.iter().rfind(|step| step.state().is_some())?;
-        let state = without_middle(&shorten(&plain(step.state()?)), STATE_CHARS);
-        Some(match self.tasks.journal.end_of(Who::Coordinator) {
-            Some((_, Ending::Panicked)) => {
-                format!("the coordinator at {:.3}, before its panic: {state}", step.at)
-            }
-            _ => format!("the coordinator: {state}"),
-        })
+        let state = plain(step.state()?);
+        let mut fields = Vec::new();
+        for (path, value) in story::fields(&state) {
+            let name = path.split_once(".data.").map_or(&*path, |(_, rest)| rest);
+            let value = without_middle(&story::one_of_each_kind(value), FIELD_CHARS);
+            fields.push(format!("{name}={value}"));
+        }
+        let remark = match self.tasks.journal.end_of(Who::Coordinator) {
+            Some((_, Ending::Panicked)) => ", before its panic",
+            _ if is_locked => " (locked now, so it may have changed)",
+            _ => "",
+        };
+        Some(format!("the coordinator at {:.3}{remark}: {}", step.at, fields.join(", ")))
     }
 
     /// Formats the last lines that the coordinator and the workers have printed.
@@ -419,28 +491,36 @@ impl<'a> ReportView<'a> {
         prints.into_iter().rev().filter(|(_, line)| seen.insert(*line)).collect()
     }
 
-    /// Describes which outputs exist, what `done` returned, and how each process ended.
-    fn format_outcome(&self) -> [String; 2] {
+    /// Says which outputs are missing at the end, and what `done` has returned.
+    fn format_outputs(&self) -> String {
         let Tasks { steps, journal, .. } = self.tasks;
         let mut not_done = 0;
-        let mut then = String::new();
+        let mut done = "no call".to_owned();
         for step in *steps {
-            match step.what {
-                What::Done(None) => then = format!("; its call at {:.3} has not returned", step.at),
-                What::Done(Some(true)) => then = format!(", and true at {:.3}", step.at),
+            done = match step.what {
+                What::Done(None) => format!("its call at {:.3} has not returned", step.at),
+                What::Done(Some(true)) => format!("true at {:.3}", step.at),
                 What::Done(Some(false)) => {
                     not_done += 1;
-                    then.clear();
+                    format!("false {}", counted(not_done, "time"))
                 }
-                _ => {}
-            }
+                _ => continue,
+            };
         }
-        let outputs = if journal.outputs.is_empty() {
-            "none".to_owned()
-        } else {
-            output_names(&journal.outputs)
-        };
-        let times = counted(not_done, "time");
+        let missing =
+            Vec::from_iter((0..journal.reduces).filter(|it| !journal.outputs.contains(it)));
+        if missing.is_empty() {
+            return format!("at the end, all outputs exist; `done`: {done}");
+        }
+        format!("missing at the end: {}; `done`: {done}", output_names(&missing))
+    }
+
+    /// Says which processes of a job that does not end still run.
+    fn format_endings(&self) -> Vec<String> {
+        if !self.is_hang {
+            return Vec::new();
+        }
+        let journal = self.tasks.journal;
         let ending = |who| match journal.end_of(who) {
             None => "still running".to_owned(),
             Some((_, Ending::Crashed(_))) => "crashed by the test".to_owned(),
@@ -456,7 +536,7 @@ impl<'a> ReportView<'a> {
             let plural = if numbers.len() == 1 { "" } else { "s" };
             actors += &format!("; worker{plural} {} {ending}", ranges(&numbers));
         }
-        [format!("final outputs: {outputs}; `done`: false {times}{then}"), format!("  {actors}")]
+        vec![actors]
     }
 }
 

@@ -168,6 +168,11 @@ impl<'a> Tasks<'a> {
         self.attempts.iter().filter(move |attempt| attempt.task == task)
     }
 
+    /// Returns whether any worker has called Reduce.
+    pub(crate) fn has_reduced(&self) -> bool {
+        self.attempts.iter().any(|it| matches!(it.task, Task::Reduce(_)))
+    }
+
     /// Returns the task that a worker most recently started, as of `step`.
     pub(crate) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
         Some(self.attempts.iter().rfind(|it| it.worker == worker && it.start <= step)?.task)
@@ -218,6 +223,6 @@ fn heartbeats(steps: &[Step]) -> BTreeSet<(&str, &str)> {
     if methods == all { BTreeSet::new() } else { heartbeats }
 }
 
-fn base_name(path: &str) -> &str {
+pub(crate) fn base_name(path: &str) -> &str {
     path.rsplit(['/', '\\']).next().unwrap_or(path)
 }

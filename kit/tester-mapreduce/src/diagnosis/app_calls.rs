@@ -1,15 +1,19 @@
 //! Diagnoses calls of Map and Reduce with wrong arguments, and keys that were never reduced.
 
+use std::collections::BTreeSet;
+
 use super::{Diagnosis, closest_by_prefix};
 use crate::journal::What;
-use crate::outputs::counted;
+use crate::outputs::{counted, ranges};
 use crate::rule;
 use crate::tasks::{Task, Tasks};
 
 /// How many characters to keep at each end of a quoted key or value.
 const QUOTED_END_CHARS: usize = 30;
 
-fn quoted(text: &str) -> String {
+const FOREIGN_FILES_HINT: &str = "the task may have read the files of other reduce tasks";
+
+pub(super) fn quoted(text: &str) -> String {
     printing::with_hashed_middle(&format!("{text:?}"), QUOTED_END_CHARS)
 }
 
@@ -69,18 +73,30 @@ impl Tasks<'_> {
         let with = |more: String| Diagnosis::new(error.step, format!("{}\n{more}", error.text));
         let task = Task::Reduce(self.partition(key));
         let mut calls = 0;
+        let mut partitions = BTreeSet::new();
         for step in &steps {
             let What::Reduces(other, _) = &self.steps[*step].what else { continue };
-            if self.partition(other) != self.partition(key) {
-                let tasks = format!("{} and {}", self.partition(key), self.partition(other));
-                return with(format!(
-                    "it also reduced {}, but `ihash` gives these keys the tasks {tasks}",
-                    quoted(other)
-                ))
-                .rule(rule::PARTITION)
-                .hint_only();
-            }
+            partitions.insert(self.partition(other));
             calls += usize::from(other == key);
+        }
+        if partitions.len() > 1 {
+            let error = with(format!(
+                "in one task, it reduced keys that `ihash` gives to the tasks {}\n{}",
+                ranges(&Vec::from_iter(partitions)),
+                self.describe_reads(&steps)
+            ));
+            return match self.find_reads_of_one_map(&steps) {
+                Some(text) => Diagnosis {
+                    text: format!("{}; {text}", error.text),
+                    hint: Some(FOREIGN_FILES_HINT.to_owned()),
+                    ..error
+                },
+                None if self.are_files_known => error.rule(rule::PARTITION).hint_only(),
+                None => {
+                    let hint = format!("{FOREIGN_FILES_HINT}, or {}", rule::PARTITION.hint());
+                    Diagnosis { hint: Some(hint), ..error.rule(rule::PARTITION) }
+                }
+            };
         }
         if calls > 1 {
             return with(format!("it called Reduce {calls} times for this key")).task(task);

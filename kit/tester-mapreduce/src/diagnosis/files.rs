@@ -1,12 +1,16 @@
 //! Diagnoses a MapReduce job's file errors: incomplete or missing files, and wrong outputs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use super::app_calls::quoted;
 use super::{Diagnosis, closest_by_prefix};
 use crate::journal::{Step, Verb, What, Who};
 use crate::outputs::{counted, output_names};
 use crate::rule::{self, Rule};
-use crate::tasks::{Task, Tasks};
+use crate::tasks::{Task, Tasks, base_name};
+
+pub(super) const DROPPED_FILE_HINT: &str =
+    "dropping a `NamedTempFile` removes its file; call `persist` or `keep` first";
 
 struct OpenForWrite {
     step: usize,
@@ -27,6 +31,75 @@ impl Tasks<'_> {
         let text = format!("{}:\n{}", error.text, self.describe_op(blamed_step));
         let task = error.task.or(self.task_at(self.steps[blamed_step].who, blamed_step));
         Diagnosis { text, task, blamed_step: Some(blamed_step), ..error.rule(rule) }
+    }
+
+    /// Returns what happens to the file of a step: its renames, and the step that ends its contents.
+    fn later_ops(&self, start: usize) -> Vec<usize> {
+        let mut name = self.steps[start].file().map_or("", |(_, file)| &file.name);
+        let mut ops = Vec::new();
+        for (index, step) in self.steps.iter().enumerate().skip(start + 1) {
+            match step.file() {
+                Some((Verb::Renames(old), file)) if old == name => {
+                    name = &file.name;
+                    ops.push(index);
+                }
+                Some((Verb::Writes, _)) => {}
+                _ if step.changed() == Some(name) => return [ops, vec![index]].concat(),
+                _ => {}
+            }
+        }
+        ops
+    }
+
+    /// Returns a hint if a process removes a file that it has made with the crate `tempfile`.
+    fn dropped_file_hint(&self, removal: usize) -> Option<String> {
+        let step = &self.steps[removal];
+        let Some((Verb::Removes, file)) = step.file() else { return None };
+        let made = self.journal.last(removal, |it| it.made() == Some(&file.name))?;
+        let is_dropped =
+            self.steps[made].who == step.who && base_name(&file.name).starts_with(".tmp");
+        is_dropped.then(|| DROPPED_FILE_HINT.to_owned())
+    }
+
+    /// Adds a file operation to a diagnosis, and what then happened to the file.
+    fn follow_file(&self, mut error: Diagnosis, start: usize) -> Diagnosis {
+        error.text += &format!("\n{}", self.describe_op(start));
+        for op in self.later_ops(start) {
+            error.text += &format!("\n{}", self.describe_op(op));
+            if matches!(self.steps[op].file(), Some((Verb::Creates, _))) {
+                error.text += " again, which emptied it";
+            }
+            error.hint = error.hint.or(self.dropped_file_hint(op));
+        }
+        error
+    }
+
+    /// Follows a key that Reduce has got, but that the outputs lack.
+    pub(super) fn find_lost_line(&self) -> Option<Diagnosis> {
+        let lines = self.journal.lines.as_ref().filter(|_| self.are_values_known)?;
+        let has_line = |key: &str| {
+            lines.iter().any(|line| line.strip_prefix(key).is_some_and(|it| it.starts_with(' ')))
+        };
+        let key = self.map_output.keys().find(|key| !has_line(key))?;
+        let attempt =
+            self.attempts.iter().find(|it| it.report.is_some() && it.keys.contains(key))?;
+        let reduces = |it: &Step| {
+            it.who == attempt.worker && matches!(&it.what, What::Reduces(own, _) if own == key)
+        };
+        let reduce = self.journal.next(attempt.start, reduces)?;
+        let text = format!(
+            "no output line begins with the key {} and a space:\n{}",
+            quoted(key),
+            self.actor_error(reduce, "called Reduce for it").text
+        );
+        let error = Diagnosis::new(self.end_of_job()?.0, text);
+        // The journal has only some writes of an unbuffered file, so the last may precede Reduce.
+        let mut writes = self.steps_between_rpcs(attempt.worker, reduce);
+        writes.retain(|&it| matches!(self.steps[it].file(), Some((Verb::Writes, _))));
+        Some(match writes.iter().find(|&&it| it > reduce).or(writes.last()) {
+            Some(&write) => self.follow_file(error, write),
+            None => error,
+        })
     }
 
     /// Finds a read of a file that is incomplete, has two writers, or belongs to an earlier job.
@@ -130,13 +203,19 @@ impl Tasks<'_> {
         matches!(next.and_then(|next| self.steps[next].file()), Some((Verb::Writes, _)))
     }
 
-    /// If a worker has panicked, names the last file that it read, and the file's writer.
-    pub(crate) fn describe_read_before_panic(&self) -> Option<[String; 2]> {
+    /// If a worker has panicked, names the last file that it read in its task, and the file's writer.
+    pub(crate) fn describe_read_before_panic(&self) -> Option<String> {
         let panic = self.journal.panic()?;
         let who @ Who::Worker(_) = self.steps[panic].who else { return None };
-        let index = self.journal.last(panic, |step| {
-            step.who == who && matches!(step.file(), Some((Verb::Reads(_), _)))
-        })?;
+        let steps = self.steps_between_rpcs(who, panic);
+        let is_read = |it: &&usize| matches!(self.steps[**it].file(), Some((Verb::Reads(_), _)));
+        let index = steps.iter().rfind(is_read);
+        if let Some((name, at)) = self.journal.opened_folders.get(&who)
+            && at > index.or(steps.first())?
+        {
+            return Some(format!("it last tried to read {name:?}, which names a folder"));
+        }
+        let index = *index?;
         let read = &self.steps[index];
         let (_, file) = read.file()?;
         // The writer may have used a temporary name.
@@ -149,10 +228,8 @@ impl Tasks<'_> {
             _ if self.input_index(&file.name).is_some() => "the test, as an input".to_owned(),
             _ => "none that the test has seen in this job".to_owned(),
         };
-        Some([
-            format!("its last read: at {:.3}, {who}{} {}", read.at, read.in_line(), read.what),
-            format!("  that file's writer: {writer}"),
-        ])
+        let read = format!("at {:.3}, {who}{} {}", read.at, read.in_line(), read.what);
+        Some(format!("its last read: {read}\n  that file's writer: {writer}"))
     }
 
     /// Lists the files that these steps have read, and those that they have not found.
@@ -177,6 +254,20 @@ impl Tasks<'_> {
         )
     }
 
+    /// Names a map task of which these steps have read several files. Only one is for a reduce task.
+    pub(super) fn find_reads_of_one_map(&self, steps: &[usize]) -> Option<String> {
+        let mut names = BTreeMap::<Task, BTreeSet<&str>>::new();
+        for &step in steps {
+            let Some((Verb::Reads(_), file)) = self.steps[step].file() else { continue };
+            let made = self.journal.last(step, |it| it.made() == Some(&file.name));
+            if let Some(task) = made.and_then(|made| self.task_at(self.steps[made].who, made)) {
+                names.entry(task).or_default().insert(&file.name);
+            }
+        }
+        let (task, names) = names.iter().max_by_key(|(_, names)| names.len())?;
+        (names.len() > 1).then(|| format!("{} wrote {} of them", self.name(*task), names.len()))
+    }
+
     /// Explains why one of these steps did not find a file. A process may probe for a file on
     /// purpose, so a diagnosis that cites a rule takes precedence.
     pub(super) fn explain_not_found(&self, steps: &[usize]) -> Option<Diagnosis> {
@@ -191,13 +282,19 @@ impl Tasks<'_> {
                 _ => false,
             };
             if let Some(removal) = self.journal.last(index, takes_away) {
-                // If the coordinator cannot find a file, it has handled two reports of one task.
-                let is_worker = self.steps[index].who != Who::Coordinator;
-                let rule = if is_worker { rule::KEEP_FILES } else { rule::ONE_ATTEMPT };
-                let error = self.blame(missed, removal, rule);
-                // A rename may have taken a temporary name that two attempts share.
+                let error = self.blame(missed, removal, rule::KEEP_FILES);
                 let is_removed = matches!(self.steps[removal].file(), Some((Verb::Removes, _)));
-                return Some(if is_worker && is_removed { error } else { error.hint_only() });
+                let hint = self.dropped_file_hint(removal);
+                return Some(match [self.steps[index].who, self.steps[removal].who] {
+                    // The coordinator has handled two reports of one task.
+                    [Who::Coordinator, Who::Coordinator] => {
+                        error.rule(rule::ONE_ATTEMPT).hint_only()
+                    }
+                    [Who::Coordinator, Who::Worker(_)] => Diagnosis { rule: None, hint, ..error },
+                    _ if is_removed => Diagnosis { hint, ..error },
+                    // A rename may have taken a temporary name that two attempts share.
+                    _ => error.hint_only(),
+                });
             }
             if !is_mapping
                 && self.steps[index].who != Who::Coordinator
@@ -276,6 +373,20 @@ impl Tasks<'_> {
         None
     }
 
+    /// Finds a map task that has dropped all of its temporary files.
+    pub(super) fn find_dropped_map_files(&self) -> Option<Diagnosis> {
+        // If pairs have reached Reduce, the task has kept them in an unseen way, such as a link.
+        let attempt = self.attempts.iter().find(|it| it.report.is_some() && !self.has_reduced())?;
+        let steps = self.steps_between_rpcs(attempt.worker, attempt.start);
+        let made = Vec::from_iter(steps.into_iter().filter(|&it| self.steps[it].made().is_some()));
+        let is_dropped = |&step: &usize| {
+            self.later_ops(step).first().is_some_and(|&it| self.dropped_file_hint(it).is_some())
+        };
+        let first = *made.first().filter(|_| made.iter().all(is_dropped))?;
+        let text = format!("{} has left no file:", self.name(attempt.task));
+        Some(self.follow_file(Diagnosis::new(attempt.report?, text), first))
+    }
+
     /// Explains a missing output file whose reduce task has keys.
     pub(super) fn find_lost_output(&self) -> Option<Diagnosis> {
         let mut outputs = self.journal.missing.clone();
@@ -304,7 +415,12 @@ impl Tasks<'_> {
             .journal
             .last(attempt.report?, |it| it.who == attempt.worker && it.made().is_some())
         {
-            Some(step) => Some(self.blame(error, step, rule::ALL_OUTPUTS)),
+            Some(step) => {
+                let text = format!("{}:", error.text);
+                let error =
+                    Diagnosis { text, blamed_step: Some(step), ..error.rule(rule::ALL_OUTPUTS) };
+                Some(self.follow_file(error, step))
+            }
             None => Some(error.rule(rule::ALL_OUTPUTS)),
         }
     }

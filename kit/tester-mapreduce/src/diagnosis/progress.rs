@@ -1,7 +1,9 @@
 //! Diagnoses a MapReduce job's scheduling errors: events that came too early, too often, or never.
 
 use super::Diagnosis;
+use crate::job::DONE_POLL_INTERVAL;
 use crate::journal::{Ending, Step, What, Who};
+use crate::outputs::ranges;
 use crate::rule::{self, Rule};
 use crate::tasks::{Task, Tasks};
 
@@ -10,6 +12,9 @@ const ENDLESS_RETRY_THRESHOLD: usize = 4;
 
 /// The harness cannot observe an attempt that never calls Reduce.
 const EMPTY_INPUT_HINT: &str = "an attempt may have found no pairs in its files";
+
+const UNRECORDED_HINT: &str =
+    "the worker may not report its task, or the handler may not record it";
 
 impl Tasks<'_> {
     fn progress_text(&self, task: Task, step: usize) -> String {
@@ -157,12 +162,83 @@ impl Tasks<'_> {
         let has_returned =
             self.journal.last(asked, |step| matches!(step.what, What::Done(Some(_)))).is_some();
         (has_returned && matches!(self.steps[asked].what, What::Done(None)))
-            .then(|| Diagnosis::new(end, text).rule(rule::JOB_ENDS))
+            .then(|| Diagnosis::new(end, text))
     }
 
+    /// Returns whether the coordinator's state was the same before and after a call.
+    fn is_ignored(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        // The handler may have passed the call on to another thread.
+        let is_passed_on =
+            self.journal.next(index, |it| it.state().is_some()).is_some_and(|next| {
+                self.steps[next].at < step.at + DONE_POLL_INTERVAL.as_secs_f64()
+                    && self.journal.own_change(next).is_some()
+            });
+        let states = step.call().and_then(|call| call.states);
+        states.is_some_and(|(before, after)| before == after) && !is_passed_on
+    }
+
+    /// Finds a task of the current phase whose reports have all been ignored.
+    fn find_unrecorded_task(&self) -> Option<Diagnosis> {
+        let now = self.steps.len();
+        // A `describe` that never changes says nothing.
+        (0..now).find(|&it| self.journal.effect(it).is_some())?;
+        for task in self.all().filter(|it| matches!(it, Task::Reduce(_)) == self.has_reduced()) {
+            let reports = Vec::from_iter(self.attempts_of(task).filter_map(|it| it.report));
+            if let [report, ..] = reports[..]
+                && reports.iter().all(|&it| self.is_ignored(it))
+            {
+                let text = format!(
+                    "after {}, {} called {}, but the coordinator's state did not change",
+                    self.name(task),
+                    self.steps[report].who,
+                    self.steps[report].call()?.method
+                );
+                let hint = Some(UNRECORDED_HINT.to_owned());
+                return Some(Diagnosis { hint, call: Some(report), ..Diagnosis::new(now, text) });
+            }
+        }
+        None
+    }
+
+    /// Explains a job that does not end, although each task with a call of Map or Reduce is finished.
+    fn explain_missing_end(&self) -> Diagnosis {
+        let now = self.steps.len();
+        let mut skipped = Vec::from_iter(0..self.journal.reduces);
+        skipped.retain(|&it| {
+            self.keys(Task::Reduce(it)).is_empty() && !self.journal.outputs.contains(&it)
+        });
+        if skipped.is_empty() {
+            let text = "workers have finished all tasks, but `done` has not returned true";
+            return Diagnosis::new(now, text.to_owned());
+        }
+        let mut text =
+            format!("the reduce tasks without keys ({}) have no output", ranges(&skipped));
+        // A call that hands out a task changes the state.
+        let call = (0..now).rfind(|&it| self.journal.effect(it).is_some() && self.asks_again(it));
+        if let Some(Step { at, who, what: What::Call(call), .. }) = call.map(|it| &self.steps[it]) {
+            text += &format!(
+                "\nafter {} at {at:.3}, the next call of {who} was {0} again",
+                call.method
+            );
+        }
+        Diagnosis { call, ..Diagnosis::new(now, text).rule(rule::ALL_OUTPUTS).hint_only() }
+    }
+
+    /// Returns whether a worker repeats the method of a call without calling Map or Reduce first.
+    fn asks_again(&self, index: usize) -> bool {
+        let step = &self.steps[index];
+        let is_work =
+            |it: &Step| matches!(it.what, What::Call(_) | What::Maps(..) | What::Reduces(..));
+        let next = self.journal.next(index + 1, |it| it.who == step.who && is_work(it));
+        let calls = step.call().zip(next.and_then(|next| self.steps[next].call()));
+        calls.is_some_and(|(call, next)| call.method == next.method)
+    }
+
+    /// Any job that does not end breaks rule 12, so the verdict says what has not happened.
     pub(super) fn explain_hang(&self) -> Option<Diagnosis> {
         let now = self.steps.len();
-        let error = |text| Diagnosis::new(now, text).rule(rule::JOB_ENDS);
+        let error = |text| Diagnosis::new(now, text);
         let mut workers = (1..=self.journal.workers).map(Who::Worker);
         let living = workers.find(|worker| self.journal.end_of(*worker).is_none());
         if let Some((end, _)) = self.journal.end_of(Who::Coordinator) {
@@ -175,7 +251,7 @@ impl Tasks<'_> {
         if self.journal.workers == 0 {
             return Some(error("`Coordinator::make` has not returned".to_owned()));
         }
-        if let Some(error) = self.blocked_coordinator() {
+        if let Some(error) = self.blocked_coordinator().or(self.find_unrecorded_task()) {
             return Some(error);
         }
         for task in self.all() {
@@ -188,18 +264,18 @@ impl Tasks<'_> {
             }
         }
         let Some(task) = self.unfinished(self.all(), now) else {
-            let last = self.attempts.iter().max_by_key(|attempt| attempt.report)?;
-            let at = self.steps[last.report?].at;
-            let text = format!(
-                "by {at:.3}, workers had reported all map tasks, and each reduce task that gets a \
-                 key,\nbut `done` has not returned true"
-            );
-            return Some(error(text).task(last.task));
+            return Some(self.explain_missing_end());
         };
         if living.is_none()
             && let Some(early) = self.first_early_exit()
         {
             return Some(early);
+        }
+        if matches!(task, Task::Reduce(_)) && !self.has_reduced() {
+            let maps = self.maps().count();
+            return Some(error(format!(
+                "{maps} of {maps} maps are finished, but no worker has called Reduce"
+            )));
         }
         let text =
             format!("{} is not finished: {}", self.name(task), self.progress_text(task, now));

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::files::DROPPED_FILE_HINT;
 use crate::checks::Check;
 use crate::journal::{Call, Ending, File, Journal, Step, Verb, What, Who};
 use crate::tasks::Tasks;
@@ -22,9 +23,25 @@ const ROWS: &str = r#"
   "a:", which Map has not emitted / Map has emitted "a"
 > Lines: 1 MAP; 2 reduce a 1] 1 => perhaps rule 10.2: at 2.000, worker 2 called Reduce for the key
   "a" with the value "1]", which Map has not emitted for it / Map has emitted "1"
-> Lines: 1 map a a b, Finish; 2 reduce a 1, reduce b 1 => perhaps rule 1.1:
+> Lines: 1 map a a b, save mr-0-0, Finish; 2 read mr-0-0, reduce a 1, reduce b 1 => perhaps rule 1.1:
   at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2 /
-  it also reduced "b", but `ihash` gives these keys the tasks 0 and 1
+  in one task, it reduced keys that `ihash` gives to the tasks 0-1 /
+  the job has 1 map task, and this worker tried to read 1 file: mr-0-0
+> Lines: 1 map a a b, save x, save y, Finish; 2 read x, read y, reduce a 1, reduce b 1 =>
+  the task may have read the files of other reduce tasks:
+  at 2.000, worker 2 called Reduce for the key "a" with 1 value, but Map has emitted 2 /
+  in one task, it reduced keys that `ihash` gives to the tasks 0-1 /
+  the job has 1 map task, and this worker tried to read 2 files: x, y; map in.txt wrote 2 of them
+> Lines: 1 MAP; 2 REDUCE, save tmp, create tmp, rename tmp mr-out-0, Finish; c done => no rule:
+  no output line begins with the key "a" and a space: at 2.000, worker 2 called Reduce for it /
+  at 2.000, worker 2 wrote tmp / at 2.000, worker 2 created tmp again, which emptied it
+> Lines: 1 map a a, save .tmp1, remove .tmp1, Finish; c done => DROPPED: map in.txt has left no file:
+  at 1.000, worker 1 created .tmp1 / at 1.000, worker 1 removed .tmp1
+> Missing: 1 MAP; 2 REDUCE, save .tmp1, remove .tmp1, Finish; c done => DROPPED: at 3.000, `done`
+  returned true, but mr-out-0 did not exist, although worker 2 had computed it:
+  at 2.000, worker 2 created .tmp1 / at 2.000, worker 2 removed .tmp1
+> Panic: 1 MAP; 2 REDUCE, save .tmp1, remove .tmp1, Finish?; c miss .tmp1, panic => DROPPED:
+  at 3.000, the coordinator did not find .tmp1: at 2.000, worker 2 removed .tmp1
 > Lines: 1 MAP; 2 reduce a 1, reduce a 1 => no rule: at 2.000, worker 2 called Reduce for the key
   "a" with 1 value, but Map has emitted 2 / it called Reduce 2 times for this key
 > Lines: 1 MAP; 2 read mr-0-0, miss mr-1-0, reduce a 1 => no rule:
@@ -99,13 +116,20 @@ const ROWS: &str = r#"
   at 1.000, worker 1 returned, but map in.txt was not finished: no worker had called Map for it
 > EarlyEnd: 1 MAP; 2 REDUCE, save tmp, Finish; 1 return => perhaps rule 3.2:
   at 3.000, worker 1 returned, but the outputs were not complete
-> NoEnd: => rule 12.1: `Coordinator::make` has not returned
-> NoEnd: c poll; 1 Next?; c done? => rule 12.1:
+> NoEnd: => no rule: `Coordinator::make` has not returned
+> NoEnd: c poll; 1 Next?; c done? => no rule:
   the coordinator has answered nothing since worker 1 called Next at 2.000, not even `done`
-> NoEnd: 1 MAP; 1 MAP; 1 MAP; 1 MAP => rule 12.1: workers have finished map in.txt 4 times
-> NoEnd: 1 MAP; 1 Next => rule 12.1: reduce 0 is not finished: no worker had called Reduce for it
-> NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish => rule 12.1: by 2.000, workers had reported
-  all map tasks, and each reduce task that gets a key, but `done` has not returned true
+> NoEnd: 1 MAP; 1 MAP; 1 MAP; 1 MAP => no rule: workers have finished map in.txt 4 times
+> NoEnd: 1 MAP; 1 Next => no rule: 1 of 1 maps are finished, but no worker has called Reduce
+> NoEnd: 1 Next!, map a a; 1 Finish= =>
+  the worker may not report its task, or the handler may not record it:
+  after map in.txt, worker 1 called Finish, but the coordinator's state did not change
+> NoEnd: 1 map a a, Finish= => no rule: 1 of 1 maps are finished, but no worker has called Reduce
+> NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish => no rule:
+  workers have finished all tasks, but `done` has not returned true
+> NoEnd: 1 map b, Finish; 2 reduce b 1, Finish; 2 Next!; 2 Next => perhaps rule 7.1:
+  the reduce tasks without keys (0) have no output /
+  after Next at 3.000, the next call of worker 2 was Next again
 > NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish; c done; c return => rule 12.3:
   the coordinator ended at 4.000, but worker 1 has not
 "#;
@@ -121,7 +145,7 @@ struct Run {
 impl Run {
     fn parse(script: &str) -> Journal {
         let inputs = vec![("in.txt".to_owned(), 5)];
-        let journal = Journal { inputs, reduces: 1, ..Journal::default() };
+        let journal = Journal { inputs, reduces: 1, lines: Some(Vec::new()), ..Journal::default() };
         let mut run = Run { journal, inodes: BTreeMap::new(), at: 0.0, who: Who::Test };
         let script = script.replace("MAP", "map a a, save mr-0-0, Finish");
         for second in script.replace("REDUCE", "read mr-0-0, reduce a 1 1").split_terminator(';') {
@@ -140,11 +164,12 @@ impl Run {
         run.journal
     }
 
-    /// Adds an event. A call with `?` has not returned, and one with `!` changes the coordinator.
+    /// Adds an event. A call with `?` has not returned. One with `!` changes the coordinator, and
+    /// one with `=` does not.
     fn add(&mut self, words: &[&str]) {
         let next = self.journal.steps.len();
         let call = |method: &str, reply, states| {
-            let method = method.trim_end_matches(['?', '!']).to_owned();
+            let method = method.trim_end_matches(['?', '!', '=']).to_owned();
             What::Call(Call { method, argument: String::new(), sent: self.at, reply, states })
         };
         let reply = Some((self.at, String::new()));
@@ -161,7 +186,8 @@ impl Run {
             }
             [method @ ("Next" | "Finish")] => vec![call(method, reply, None)],
             [method @ ("Next?" | "Finish?")] => vec![call(method, None, None)],
-            [method @ "Finish!"] => vec![
+            [method @ "Finish="] => vec![call(method, reply, Some((0, 0)))],
+            [method @ ("Next!" | "Finish!")] => vec![
                 What::State("Idle".into()),
                 call(method, reply, Some((next, next + 2))),
                 What::State("Done".into()),
@@ -254,11 +280,19 @@ fn an_early_reduce_names_the_map_task_that_still_runs() {
 }
 
 #[test]
+fn a_read_before_a_panic_is_of_the_current_task() {
+    let describe = |script| Tasks::new(&Run::parse(script)).describe_read_before_panic();
+    assert_eq!(describe("1 read in.txt, MAP; 1 Next, panic"), None);
+    assert!(describe("1 Next, read in.txt, panic").unwrap().contains("read in.txt"));
+}
+
+#[test]
 fn each_run_gets_its_diagnosis() {
     let mut differences = String::new();
     for row in ROWS.split("\n> ").skip(1) {
         let row = Vec::from_iter(row.split_whitespace()).join(" ");
         let (run, expected) = row.split_once(" => ").unwrap();
+        let expected = expected.replace("DROPPED", DROPPED_FILE_HINT);
         let (check, script) = run.split_once(':').unwrap();
         let found = diagnose(check, &Run::parse(script)).unwrap_or_default();
         if found != expected {

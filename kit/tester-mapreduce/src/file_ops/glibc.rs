@@ -53,7 +53,10 @@ impl JobPath<'_> {
     fn open_to_read(&self, open: impl Fn() -> c_int) -> c_int {
         self.program.fault_point(|| format!("before it read {}", self.name));
         match self.path.metadata() {
-            Ok(metadata) if metadata.is_dir() => {}
+            Ok(metadata) if metadata.is_dir() => self.program.machine.journal.with(|journal| {
+                let folder = (self.name.clone(), journal.steps.len());
+                journal.opened_folders.insert(self.program.who, folder);
+            }),
             Ok(metadata) => self.program.record_file_op(Verb::Reads(metadata.len()), self.file()),
             Err(_) => self.program.record_file_op(Verb::Misses, self.file()),
         }
