@@ -29,6 +29,7 @@ const HOLDING_TIME: Duration = Duration::from_millis(10);
 const NAME_LENGTH: usize = 12;
 
 /// Adapts a test client to the lock's clerk trait. Its calls are counted and recorded.
+#[allow(dead_code, reason = "hidden tests may use it")]
 pub(crate) struct Recorded<'a>(pub(crate) &'a Client<Clerk>);
 
 impl kvsrv1::KvClerk for Recorded<'_> {
@@ -57,6 +58,7 @@ pub(crate) struct Lock<'a> {
 }
 
 impl<'a> Lock<'a> {
+    #[allow(dead_code, reason = "hidden tests may use it")]
     pub(crate) fn new(clerk: &'a Recorded<'a>, name: &str) -> Self {
         Lock { lock: kvsrv1::lock::Lock::new(clerk, name), name: name.to_owned() }
     }
@@ -76,10 +78,11 @@ fn reliable_basic_2() {
     tester::test("Test: a single Acquire and Release", |ctx| {
         let h = harness(ctx, reference(), Net::Reliable);
         let client = h.make_clerk([0]);
-        let clerk = Recorded(&client);
-        let lock = Lock::new(&clerk, &randstring(NAME_LENGTH));
-        lock.acquire();
-        lock.release();
+        let holders = Holders::new(ctx);
+        let clerk = holders.watch(&client, "the test".to_owned());
+        let lock = clerk.new_lock(&randstring(NAME_LENGTH));
+        clerk.acquire(&lock);
+        clerk.release(&lock);
     });
 }
 
@@ -89,18 +92,19 @@ fn reliable_nested_2() {
     tester::test("Test: one client, two locks", |ctx| {
         let h = harness(ctx, reference(), Net::Reliable);
         let client = h.make_clerk([0]);
-        let clerk = Recorded(&client);
-        let [a, b] = [(); 2].map(|()| Lock::new(&clerk, &randstring(NAME_LENGTH)));
-        a.acquire();
-        b.acquire();
-        b.release();
-        a.release();
-        b.acquire();
-        a.acquire();
-        a.release();
-        a.acquire();
-        b.release();
-        a.release();
+        let holders = Holders::new(ctx);
+        let clerk = holders.watch(&client, "the test".to_owned());
+        let [a, b] = [(); 2].map(|()| clerk.new_lock(&randstring(NAME_LENGTH)));
+        clerk.acquire(&a);
+        clerk.acquire(&b);
+        clerk.release(&b);
+        clerk.release(&a);
+        clerk.acquire(&b);
+        clerk.acquire(&a);
+        clerk.release(&a);
+        clerk.acquire(&a);
+        clerk.release(&b);
+        clerk.release(&a);
     });
 }
 

@@ -7,9 +7,9 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use tester::versioned::{KvError, Writers};
-use tester::{Net, ensure, ensure_eq};
+use tester::{Context, Net, ensure, ensure_eq};
 
-use crate::harness::{harness, reference};
+use crate::harness::{MANY_MAYBES, harness, reference};
 
 /// How often the client of `unreliable_net_2` creates a new version.
 const TRIES: u64 = 100;
@@ -45,6 +45,17 @@ fn put_concurrent_reliable_2() {
     });
 }
 
+/// Explains a put that is repeated without end. The clerk has sent the last one `copies` times.
+fn explain_maybes(ctx: &Context, version: u64, copies: u64) {
+    ctx.explain(format!(
+        "the test repeats its put at version {version}, because the clerk keeps returning Maybe"
+    ));
+    if copies == 1 {
+        let rule = tester::programs::broken_sentence("kvsrv1:5", 0);
+        ctx.explain_broken_rule(format!("{rule}\n  put returned Maybe after its first copy"));
+    }
+}
+
 /// One client repeats each put until the result is not `Maybe`. The network loses enough messages
 /// that some puts must return `Maybe`.
 #[test]
@@ -61,9 +72,13 @@ fn unreliable_net_2() {
             }
             let mut repeats = 0;
             let result = loop {
+                let calls = h.cluster().network().total_count();
                 match client.put("k", &repeats.to_string(), version) {
                     Err(KvError::Maybe) => repeats += 1,
                     result => break result,
+                }
+                if (MANY_MAYBES..2 * MANY_MAYBES).contains(&repeats) {
+                    explain_maybes(ctx, version, h.cluster().network().total_count() - calls);
                 }
             };
             // A first put that returned `Maybe` took effect, because there is no other writer.

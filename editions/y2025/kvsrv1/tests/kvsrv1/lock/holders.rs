@@ -1,19 +1,26 @@
-//! Tracks which client holds each lock, and reports two holders with the puts that led to them.
+//! Tracks which client holds each lock, and reports the puts that led to two holders or a long wait.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::Arc;
 
 use tester::programs::{Account, Shared};
 use tester::versioned::{Client, KvError};
 use tester::{Context, fail};
 
 use super::{Lock, own};
-use crate::harness::Clerk;
+use crate::harness::{Clerk, MANY_MAYBES};
+
+/// After this many seconds in a function of a lock, a client appears in any failure report.
+const LONG_WAIT_SECS: f64 = 10.0;
 
 /// The holders of a test's locks, and the puts of these locks.
 pub(crate) struct Holders {
     context: Context,
     by_lock: Shared<BTreeMap<String, Holder>>,
-    puts: Shared<Vec<Put>>,
+    puts: Arc<Shared<Vec<Put>>>,
+    /// The clients that are in `acquire` or `release`.
+    calls: Arc<Shared<BTreeMap<String, LockCall>>>,
     first_overlap: Shared<Option<Overlap>>,
 }
 
@@ -24,6 +31,13 @@ struct Holder {
     since: f64,
     /// The index of the put with which it has taken the lock.
     put: Option<usize>,
+}
+
+/// A call of `acquire` or `release` that has not returned.
+struct LockCall {
+    began: f64,
+    /// The key of its last get, and the version and the value that this get has returned.
+    read: Option<(String, u64, String)>,
 }
 
 struct Put {
@@ -37,6 +51,18 @@ struct Put {
     /// `None` until the put returns.
     result: Option<Result<(), KvError>>,
     returned: Option<f64>,
+}
+
+impl fmt::Display for Put {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Put { began, client, caller, value, version, .. } = self;
+        write!(f, "{began:.3} {client} in {caller}: {value:?}, version {version} ⇒ ")?;
+        match self.result {
+            None => f.write_str("no result yet"),
+            Some(Ok(())) => f.write_str("Ok"),
+            Some(Err(error)) => write!(f, "{error:?}"),
+        }
+    }
 }
 
 /// Two clients that hold a lock at the same time, and the report's lines about the puts.
@@ -60,12 +86,17 @@ pub(crate) struct Contender<'a> {
 
 impl Holders {
     pub(crate) fn new(context: &Context) -> Self {
-        Holders {
+        let holders = Holders {
             context: context.clone(),
             by_lock: Shared::default(),
-            puts: Shared::default(),
+            puts: Arc::default(),
+            calls: Arc::default(),
             first_overlap: Shared::default(),
-        }
+        };
+        let puts = Arc::clone(&holders.puts);
+        let calls = Arc::clone(&holders.calls);
+        context.describe(move || puts.with(|puts| calls.with(|calls| format_wait(puts, calls))));
+        holders
     }
 
     /// Adds a client, which reports call `name`.
@@ -111,18 +142,44 @@ fn format_puts(puts: &[Put], holders: &[Holder; 2]) -> Vec<String> {
     for (index, put) in puts.iter().enumerate() {
         let is_relevant = keys.contains(&put.key) && put.returned.is_none_or(|at| at > start);
         if taking.contains(&index) || is_relevant && may_have_succeeded(puts, put) {
-            let Put { began, client, caller, value, version, .. } = put;
-            let result = match put.result {
-                None => "no result yet".to_owned(),
-                Some(Ok(())) => "Ok".to_owned(),
-                Some(Err(error)) => format!("{error:?}"),
-            };
-            lines.push(format!(
-                "  {began:.3} {client} in {caller}: {value:?}, version {version} ⇒ {result}"
-            ));
+            lines.push(format!("  {put}"));
         }
     }
     lines
+}
+
+/// Explains a long wait: shows the put that wrote the value which a waiting client has last
+/// read, and a client whose puts keep returning `Maybe`.
+fn format_wait(puts: &[Put], calls: &BTreeMap<String, LockCall>) -> String {
+    let mut lines = Vec::new();
+    let waiting = || calls.iter().filter(|(_, call)| call.began + LONG_WAIT_SECS < now());
+    // A later version of a key replaces an earlier one.
+    let reads = BTreeSet::from_iter(waiting().filter_map(|(_, call)| call.read.as_ref()));
+    let values =
+        BTreeMap::from_iter(reads.into_iter().map(|(key, version, value)| (key, (version, value))));
+    for (key, (version, value)) in values {
+        let has_written = |put: &&Put| {
+            put.key == *key
+                && put.version + 1 == *version
+                && put.value == *value
+                && may_have_succeeded(puts, put)
+        };
+        let Some(put) = puts.iter().find(has_written) else { continue };
+        lines.push(format!("the put whose value the waiting clients read from {key:?}:\n  {put}"));
+        if calls.get(&put.client).is_some_and(|call| call.began <= put.began) {
+            lines.push(format!("{} is still in this call of `{}`", put.client, put.caller));
+        }
+    }
+    let repeating = waiting().find_map(|(client, call)| {
+        let own = puts.iter().rev().filter(|it| it.client == *client && it.began >= call.began);
+        let own = own.skip_while(|put| put.result.is_none());
+        let maybes = Vec::from_iter(own.take_while(|put| put.result == Some(Err(KvError::Maybe))));
+        (maybes.len() >= MANY_MAYBES).then(|| {
+            format!("the last {} puts of {client} returned Maybe:\n  {}", maybes.len(), maybes[0])
+        })
+    });
+    lines.extend(repeating);
+    lines.join("\n")
 }
 
 /// Only one put succeeds for each version, so a different put's `Ok` decides a `Maybe`.
@@ -142,9 +199,8 @@ impl Contender<'_> {
     }
 
     pub(crate) fn acquire(&self, lock: &Lock<'_>) {
-        self.caller.with(|caller| *caller = "acquire");
         self.last_put.with(Option::take);
-        lock.acquire();
+        self.call("acquire", || lock.acquire());
         let Holders { by_lock, puts, first_overlap, .. } = self.holders;
         let holder = Holder { client: self.name.clone(), since: now(), put: self.last_put.get() };
         if let Some(first) = by_lock.with(|all| all.insert(lock.name.clone(), holder.clone())) {
@@ -156,15 +212,28 @@ impl Contender<'_> {
     }
 
     pub(crate) fn release(&self, lock: &Lock<'_>) {
-        self.caller.with(|caller| *caller = "release");
         self.holders.by_lock.with(|all| all.remove(&lock.name));
-        lock.release();
+        self.call("release", || lock.release());
+    }
+
+    fn call(&self, name: &'static str, function: impl FnOnce()) {
+        self.caller.with(|caller| *caller = name);
+        let call = LockCall { began: now(), read: None };
+        self.holders.calls.with(|calls| calls.insert(self.name.clone(), call));
+        function();
+        self.holders.calls.with(|calls| calls.remove(&self.name));
     }
 }
 
 impl kvsrv1::KvClerk for Contender<'_> {
     fn get(&self, key: &str) -> Result<(String, u64), kvsrv1::KvError> {
-        self.client.get(key).map_err(own)
+        let (value, version) = self.client.get(key).map_err(own)?;
+        self.holders.calls.with(|calls| {
+            if let Some(call) = calls.get_mut(&self.name) {
+                call.read = Some((key.to_owned(), version, value.clone()));
+            }
+        });
+        Ok((value, version))
     }
 
     fn put(&self, key: &str, value: &str, version: u64) -> Result<(), kvsrv1::KvError> {
