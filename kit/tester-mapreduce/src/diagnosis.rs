@@ -3,11 +3,13 @@
 //! | module | looks at |
 //! |---|---|
 //! | `files` | the files that processes read or did not find |
+//! | `lost_data` | what has happened to a file after it was written |
 //! | `app_calls` | the arguments of Map and Reduce |
 //! | `progress` | what has happened too early, too often, or never |
 
 mod app_calls;
 mod files;
+mod lost_data;
 mod progress;
 #[cfg(test)]
 mod tests;

@@ -179,6 +179,7 @@ impl Program {
     /// Describes the coordinator's thread that holds the lock of its state, if one does.
     pub(crate) fn describe_lock_holder(&self) -> Option<String> {
         let threads = self.process.get()?.threads();
+        self.machine.coordinator.get()?;
         self.machine.record_state();
         let (holder, site) = labrt::sync::blocker()?;
         let activity = &threads.iter().find(|it| it.thread == holder)?.text;

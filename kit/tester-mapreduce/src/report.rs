@@ -12,7 +12,7 @@ use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
 use crate::journal::{self, Call, Ending, Journal, LATE_CALL_SECS, Step, What, Who};
-use crate::outputs::{counted, output_names, ranges};
+use crate::outputs::{counted, output_names};
 use crate::plan::FileMode;
 use crate::process::Machine;
 use crate::rule;
@@ -67,20 +67,12 @@ pub(crate) fn build(
     let view = ReportView::new(&tasks, error.as_ref(), &folder);
     let mut report = Account::default();
     report.needs_linux = machine.mode == FileMode::FileFaults && are_watched();
-    let mut taken =
-        if failure.check.is_some() { view.rows([&failure.message]) } else { PANIC_ROWS };
+    let mut used = if failure.check.is_some() { view.rows([&failure.message]) } else { PANIC_ROWS };
     if let Some(error) = &error {
-        let mut hints = Vec::from_iter(error.hint.clone());
-        // If outputs exist although a map task is unfinished, a reduce task has probably started
-        // too early. With no pairs to read, it never calls Reduce, so its output is the only sign.
-        let is_early = error.rule == Some(rule::COMPLETE_AT_DONE) && !journal.outputs.is_empty();
-        if is_early && matches!(error.task, Some(Task::Map(_))) {
-            hints.insert(0, rule::MAPS_FIRST.hint());
-        }
         if let Some(rule) = error.rule.filter(|_| error.hint.is_none()) {
             report.rule = Some(rule.name());
             report.sentence = rule.1;
-            taken += view.rows([&rule.to_string()]);
+            used += view.rows([&rule.to_string()]);
         }
         report.place = error.blamed_step.and_then(|step| journal.steps[step].line());
         report.fact = error.text.lines().map(|line| view.short(line)).collect();
@@ -89,52 +81,22 @@ pub(crate) fn build(
             let Step { at, who, .. } = &journal.steps[panic];
             report.fact.push(format!("at {at:.3}, {who} panicked with this message:"));
         }
-        taken += view.rows(report.fact.iter().chain(&hints));
-        for hint in hints {
+        // If outputs exist although a map task is unfinished, a reduce task has probably started
+        // too early. With no pairs to read, it never calls Reduce, so its output is the only sign.
+        let is_early = error.rule == Some(rule::COMPLETE_AT_DONE)
+            && !journal.outputs.is_empty()
+            && matches!(error.task, Some(Task::Map(_)));
+        for hint in is_early.then(|| rule::MAPS_FIRST.hint()).into_iter().chain(error.hint.clone())
+        {
+            used += view.rows([&format!("hint: {hint}")]);
             context.hint(hint);
         }
+        used += view.rows(&report.fact);
     }
-
-    // These lines always appear. The others share the rest of the screen.
-    let is_unexplained = failure.check.is_none() && error.is_none();
     let is_race_test = machine.stalls.with(|stalls| stalls.is_some());
-    let mut before = Vec::new();
-    if is_unexplained {
-        before.extend(tasks.describe_read_before_panic());
-    }
-    if is_race_test {
-        before.extend(view.format_stalls(is_race_test));
-    }
-    let mut after = Vec::new();
-    let has_worker_panicked =
-        journal.panic().is_some_and(|it| journal.steps[it].who != Who::Coordinator);
-    if view.is_hang || is_unexplained && !has_worker_panicked {
-        after.extend(view.format_state(failure.lock_holder.is_some()));
-    }
-    after.extend(failure.lock_holder.clone().or_else(|| view.format_threads(&failure.threads)));
-    after.extend(view.printed_lines());
-    if !are_watched() {
-        after.push("the tests cannot watch files on this platform, so this report has none".into());
-        if failure.check.is_none() {
-            after.push("here, a `File::lock` that must wait blocks the whole simulation".into());
-        }
-    }
-    let closing = [view.format_progress(), view.format_outputs(), failure.difference.clone()];
-    let mut room =
-        SCREEN_ROWS.saturating_sub(taken + view.rows(before.iter().chain(&after).chain(&closing)));
-    let steps = view.format_steps(error.as_ref(), room);
-    room = room.saturating_sub(view.rows(&steps));
-    let random_stall = if is_race_test { Vec::new() } else { view.format_stalls(is_race_test) };
-    for lines in [view.format_attempts(), view.format_endings(), random_stall] {
-        if let Some(rest) = room.checked_sub(view.rows(&lines)) {
-            room = rest;
-            before.extend(lines);
-        }
-    }
-    for text in [&before[..], &steps, &after, &closing].concat() {
+    for text in view.format_body(failure, is_race_test, used) {
         report.lines.extend(text.lines().map(|line| view.short(line)));
     }
-
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
     let worker = view.actors.iter().find(|who| matches!(who, Who::Worker(_)));
     report.search = line.map(str::to_owned).or(worker.map(|worker| format!("\"{worker}\"")));
@@ -144,6 +106,7 @@ pub(crate) fn build(
 /// The part of a job that a report shows.
 struct ReportView<'a> {
     tasks: &'a Tasks<'a>,
+    error: Option<&'a Diagnosis>,
     folder: &'a str,
     /// The steps up to the diagnosed error.
     steps: &'a [Step],
@@ -156,7 +119,7 @@ struct ReportView<'a> {
 }
 
 impl<'a> ReportView<'a> {
-    fn new(tasks: &'a Tasks<'a>, error: Option<&Diagnosis>, folder: &'a str) -> Self {
+    fn new(tasks: &'a Tasks<'a>, error: Option<&'a Diagnosis>, folder: &'a str) -> Self {
         let last = error.map(|error| error.step).or(tasks.journal.panic()).or(tasks.journal.done());
         let is_hang = last == Some(tasks.steps.len());
         let steps = last.and_then(|last| tasks.steps.get(..=last)).unwrap_or(tasks.steps);
@@ -170,7 +133,37 @@ impl<'a> ReportView<'a> {
         actors.extend(steps.last().map(|step| step.who));
         actors.extend(error.and_then(|error| Some(steps[error.call?].who)));
         actors.extend(tasks.journal.panicked_call.and_then(|call| Some(steps.get(call)?.who)));
-        ReportView { tasks, folder, steps, is_hang, attempts, actors }
+        ReportView { tasks, error, folder, steps, is_hang, attempts, actors }
+    }
+
+    /// Formats what follows the failure's message. The steps get the rows that are still free.
+    fn format_body(&self, failure: &Failure, is_race_test: bool, used: usize) -> Vec<String> {
+        let is_unexplained = failure.check.is_none() && self.error.is_none();
+        let read = self.tasks.describe_read_before_panic().filter(|_| is_unexplained);
+        let mut lines = Vec::from_iter(read);
+        let mut end = Vec::new();
+        let panicked = self.tasks.journal.panic().map(|step| self.tasks.steps[step].who);
+        if self.is_hang || is_unexplained && panicked.is_none_or(|who| who == Who::Coordinator) {
+            end.extend(self.format_state(failure.lock_holder.is_some()));
+        }
+        end.extend(failure.lock_holder.clone().or_else(|| self.format_threads(&failure.threads)));
+        end.extend(self.printed_lines());
+        if !are_watched() {
+            end.push(
+                "the tests cannot watch files on this platform, so this report has none".into(),
+            );
+            if failure.check.is_none() {
+                end.push("here, a `File::lock` that must wait blocks the whole simulation".into());
+            }
+        }
+        end.extend([self.format_progress(), self.format_outputs(), failure.difference.clone()]);
+        let mut room = SCREEN_ROWS.saturating_sub(used + self.rows(lines.iter().chain(&end)));
+        let stalls = self.format_stalls(is_race_test);
+        if is_race_test || self.rows(&stalls) < room {
+            room = room.saturating_sub(self.rows(&stalls));
+            lines.extend(stalls);
+        }
+        [lines, self.format_steps(room), end].concat()
     }
 
     /// Abbreviates the job's folder and long random numbers.
@@ -282,30 +275,9 @@ impl<'a> ReportView<'a> {
         line
     }
 
-    /// Formats the attempts of the diagnosed task, if it has several.
-    fn format_attempts(&self) -> Vec<String> {
-        let [first, _, ..] = self.attempts[..] else { return Vec::new() };
-        let rows = self.attempts.iter().map(|attempt| self.attempt_row(attempt));
-        let title = format!("attempts of {}:", self.tasks.name(first.task));
-        with_title(&title, rows.collect())
-    }
-
-    fn attempt_row(&self, attempt: &Attempt<'_>) -> String {
-        let steps = self.tasks.steps;
-        let end = self.tasks.journal.end_of(attempt.worker).map(|(step, _)| step);
-        let until = attempt.report.or(attempt.lost_report).or(end);
-        let outcome = match until.map(|step| &steps[step].what) {
-            Some(What::Call(call)) => format!("called {}", call.method),
-            Some(What::Ends(Ending::Crashed(_))) => "crashed".to_owned(),
-            Some(what) => what.to_string(),
-            None => "no report has arrived".to_owned(),
-        };
-        let until = until.map(|step| format!(" to {:.3}", steps[step].at)).unwrap_or_default();
-        format!("  {} from {:.3}{until}: {outcome}", attempt.worker, steps[attempt.start].at)
-    }
-
     /// Formats the most relevant call or fault, and the next ones that fit into `room` rows.
-    fn format_steps(&self, error: Option<&Diagnosis>, room: usize) -> Vec<String> {
+    fn format_steps(&self, room: usize) -> Vec<String> {
+        let error = self.error;
         let end = self.steps.len();
         let last_call = |who: Who, end: usize| {
             let is_own = |call: &Call| !self.tasks.is_heartbeat(call) || self.is_hang;
@@ -380,9 +352,7 @@ impl<'a> ReportView<'a> {
         let (before, after) = journal.effect(index).or_else(|| journal.own_change(index))?;
         let mut fields = Vec::new();
         for change in state_changes(before, after) {
-            // Remove the path of the lock, which all fields share: `state.data.tasks` is `tasks`.
-            let field = change.split_once(".data.").map_or(&*change, |(_, rest)| rest);
-            fields.push(plain(&field.replacen(".data", "", 1)));
+            fields.push(plain(&without_lock(&change)));
         }
         (!fields.is_empty()).then(|| without_middle(&fields.join(", "), MESSAGE_CHARS))
     }
@@ -437,9 +407,8 @@ impl<'a> ReportView<'a> {
         let state = plain(step.state()?);
         let mut fields = Vec::new();
         for (path, value) in story::fields(&state) {
-            let name = path.split_once(".data.").map_or(&*path, |(_, rest)| rest);
             let value = without_middle(&story::one_of_each_kind(value), FIELD_CHARS);
-            fields.push(format!("{name}={value}"));
+            fields.push(format!("{}={value}", without_lock(&path)));
         }
         let remark = match self.tasks.journal.end_of(Who::Coordinator) {
             Some((_, Ending::Panicked)) => ", before its panic",
@@ -514,30 +483,11 @@ impl<'a> ReportView<'a> {
         }
         format!("missing at the end: {}; `done`: {done}", output_names(&missing))
     }
+}
 
-    /// Says which processes of a job that does not end still run.
-    fn format_endings(&self) -> Vec<String> {
-        if !self.is_hang {
-            return Vec::new();
-        }
-        let journal = self.tasks.journal;
-        let ending = |who| match journal.end_of(who) {
-            None => "still running".to_owned(),
-            Some((_, Ending::Crashed(_))) => "crashed by the test".to_owned(),
-            Some((_, Ending::Exited(Some(0), _))) => "exited with status 0".to_owned(),
-            Some((_, ending)) => ending.to_string(),
-        };
-        let mut workers = BTreeMap::<String, Vec<usize>>::new();
-        for number in 1..=journal.workers {
-            workers.entry(ending(Who::Worker(number))).or_default().push(number);
-        }
-        let mut actors = format!("coordinator {}", ending(Who::Coordinator));
-        for (ending, numbers) in workers {
-            let plural = if numbers.len() == 1 { "" } else { "s" };
-            actors += &format!("; worker{plural} {} {ending}", ranges(&numbers));
-        }
-        vec![actors]
-    }
+/// Removes the path of the lock, which all fields share: `state.data.tasks` is `tasks`.
+fn without_lock(field: &str) -> String {
+    field.split_once(".data.").map_or(field, |(_, rest)| rest).replacen(".data", "", 1)
 }
 
 fn reply_key(call: &Call) -> (&str, Option<&str>) {

@@ -7,9 +7,6 @@ const MAX_ROWS: usize = 36;
 
 /// The reports that are taller, and their rows.
 const EXCEPTIONS: &[(&str, usize)] = &[
-    ("mapreduce/files-in-place", 43),
-    ("mapreduce/mapreduce:2", 39),
-    ("mapreduce/reads-foreign-file", 41),
     ("raft/applier-stops", 41),
     ("raft/raft-2b:2-no-views", 40),
     ("raft/raft-2b:6-no-views", 44),
@@ -34,6 +31,8 @@ fn each_stored_report_fits_80_columns_and_36_rows_or_is_listed() {
                 assert!(row.chars().count() <= 80, "{row}");
             }
             let height = rows.iter().take_while(|row| !row.starts_with("seed 0x")).count();
+            // Cargo's error and the prompt follow a report on a terminal of 24 rows.
+            assert!(lab != "mapreduce" || rows.len() <= 22, "taller than a screen: {case}");
             if height > MAX_ROWS {
                 let name = case.split(' ').next().unwrap();
                 taller.push((format!("{lab}/{name}"), height));

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::files::DROPPED_FILE_HINT;
+use super::lost_data::DROPPED_FILE_HINT;
 use crate::checks::Check;
 use crate::journal::{Call, Ending, File, Journal, Step, Verb, What, Who};
 use crate::tasks::Tasks;
