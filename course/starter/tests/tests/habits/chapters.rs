@@ -10,8 +10,8 @@ use std::{fs, thread};
 
 use crossbeam_channel::{Receiver, Sender, bounded, select, unbounded};
 use parking_lot::{Condvar, Mutex};
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use tester::{ms, test_in_virtual_time};
 
 use crate::check_examples;
@@ -28,6 +28,25 @@ fn every_example_of_a_chapter_is_in_this_file() {
         }
     }
     assert!(count >= 7, "a chapter has lost its Rust example");
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub enum Work {
+    Map { number: usize, file: String, n_reduce: usize },
+    Wait,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct AskReply {
+    pub work: Work,
+}
+
+#[test]
+fn a_reply_with_a_nested_type_crosses_the_network() {
+    let work = Work::Map { number: 2, file: "a.txt".to_owned(), n_reduce: 10 };
+    let reply: AskReply =
+        labrpc::codec::decode(&labrpc::codec::encode(&AskReply { work })).unwrap();
+    assert!(matches!(reply.work, Work::Map { number: 2, n_reduce: 10, .. }));
 }
 
 fn save_note(folder: &Path, text: &str) -> io::Result<()> {
