@@ -157,13 +157,15 @@ impl<'a> ReportView<'a> {
             }
         }
         end.extend([self.format_progress(), self.format_outputs(), failure.difference.clone()]);
-        let mut room = SCREEN_ROWS.saturating_sub(used + self.rows(lines.iter().chain(&end)));
+        let room = SCREEN_ROWS.saturating_sub(used + self.rows(lines.iter().chain(&end)));
+        // The stall of a race test is the cause. A random one may be unrelated, so the steps go first.
         let stalls = self.format_stalls(is_race_test);
-        if is_race_test || self.rows(&stalls) < room {
-            room = room.saturating_sub(self.rows(&stalls));
+        let reserved = if is_race_test { self.rows(&stalls) } else { 0 };
+        let steps = self.format_steps(room.saturating_sub(reserved));
+        if is_race_test || self.rows(stalls.iter().chain(&steps)) <= room {
             lines.extend(stalls);
         }
-        [lines, self.format_steps(room), end].concat()
+        [lines, steps, end].concat()
     }
 
     /// Abbreviates the job's folder and long random numbers.
