@@ -65,8 +65,8 @@ pub(crate) fn build(
     let error = tasks.diagnose(failure.check.as_ref());
     let folder = machine.folder.to_string_lossy();
     let view = ReportView::new(&tasks, error.as_ref(), &folder);
-    let mut report = Account::default();
-    report.needs_linux = machine.mode == FileMode::FileFaults && are_watched();
+    let needs_linux = machine.mode == FileMode::FileFaults && are_watched();
+    let mut report = Account { needs_linux, ..Account::default() };
     let mut used = if failure.check.is_some() { view.rows([&failure.message]) } else { PANIC_ROWS };
     if let Some(error) = &error {
         if let Some(rule) = error.rule.filter(|_| error.hint.is_none()) {

@@ -205,10 +205,9 @@ impl Tasks<'_> {
     fn explain_missing_end(&self) -> Diagnosis {
         let now = self.steps.len();
         let mut skipped = Vec::from_iter(0..self.journal.reduces);
-        skipped.retain(|&it| {
-            self.keys(Task::Reduce(it)).is_empty() && !self.journal.outputs.contains(&it)
-        });
-        if skipped.is_empty() {
+        skipped.retain(|it| !self.journal.outputs.contains(it));
+        // If other outputs are missing too, the coordinator may rename them all at the end.
+        if skipped.is_empty() || skipped.iter().any(|&it| !self.keys(Task::Reduce(it)).is_empty()) {
             let text = "workers have finished all tasks, but `done` has not returned true";
             return Diagnosis::new(now, text.to_owned());
         }

@@ -127,7 +127,7 @@ const ROWS: &str = r#"
 > NoEnd: 1 map a a, Finish= => no rule: 1 of 1 maps are finished, but no worker has called Reduce
 > NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish => no rule:
   workers have finished all tasks, but `done` has not returned true
-> NoEnd: 1 map b, Finish; 2 reduce b 1, Finish; 2 Next!; 2 Next => perhaps rule 7.1:
+> NoEnd: 1 map b, Finish; 2 reduce b 1, save mr-out-1, Finish; 2 Next!; 2 Next => perhaps rule 7.1:
   the reduce tasks without keys (0) have no output /
   after Next at 3.000, the next call of worker 2 was Next again
 > NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish; c done; c return => rule 12.3:
@@ -223,6 +223,9 @@ impl Run {
                     _ => panic!("unknown event {words:?}"),
                 };
                 let inode = *self.inodes.entry(name.into()).or_insert(next as u64);
+                if let Some(number) = name.strip_prefix("mr-out-").and_then(|it| it.parse().ok()) {
+                    self.journal.outputs.push(number);
+                }
                 let file = File { name: name.into(), inode };
                 verbs.into_iter().map(|verb| What::File(verb, file.clone())).collect()
             }

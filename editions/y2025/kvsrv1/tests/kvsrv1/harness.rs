@@ -23,9 +23,6 @@ use labrpc::ClientEnd;
 use tester::versioned::Harness;
 use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup};
 
-/// A report shows a clerk that returns `Maybe` this many times in a row.
-pub(crate) const MANY_MAYBES: usize = 20;
-
 /// Makes the server of a test.
 pub(crate) type MakeServer = Factory<Box<dyn Node>>;
 

@@ -9,7 +9,8 @@ use labrt::time::Duration;
 use tester::versioned::{KvError, Writers};
 use tester::{Context, Net, ensure, ensure_eq};
 
-use crate::harness::{MANY_MAYBES, harness, reference};
+use crate::harness::{harness, reference};
+use crate::lock::holders::MANY_MAYBES;
 
 /// How often the client of `unreliable_net_2` creates a new version.
 const TRIES: u64 = 100;

@@ -9,7 +9,10 @@ use tester::versioned::{Client, KvError};
 use tester::{Context, fail};
 
 use super::{Lock, own};
-use crate::harness::{Clerk, MANY_MAYBES};
+use crate::harness::Clerk;
+
+/// A report shows a clerk that returns `Maybe` this many times in a row.
+pub(crate) const MANY_MAYBES: usize = 20;
 
 /// After this many seconds in a function of a lock, a client appears in any failure report.
 const LONG_WAIT_SECS: f64 = 10.0;
