@@ -1,6 +1,6 @@
 //! Diagnoses a MapReduce job's file errors: incomplete or missing files, and wrong outputs.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Diagnosis, closest_by_prefix};
 use crate::journal::{Step, Verb, What, Who};
@@ -14,7 +14,7 @@ struct OpenForWrite {
 }
 
 impl Tasks<'_> {
-    fn describe_op(&self, index: usize) -> String {
+    pub(super) fn describe_op(&self, index: usize) -> String {
         let step = &self.steps[index];
         let Some((verb, file)) = step.file() else { return String::new() };
         format!("at {:.3}, {}{} {verb} {}", step.at, step.who, step.in_line(), file.name)
@@ -130,13 +130,19 @@ impl Tasks<'_> {
         matches!(next.and_then(|next| self.steps[next].file()), Some((Verb::Writes, _)))
     }
 
-    /// If a worker has panicked, names the last file that it read, and the file's writer.
-    pub(crate) fn describe_read_before_panic(&self) -> Option<[String; 2]> {
+    /// If a worker has panicked, names the last file that it read in its task, and the file's writer.
+    pub(crate) fn describe_read_before_panic(&self) -> Option<String> {
         let panic = self.journal.panic()?;
         let who @ Who::Worker(_) = self.steps[panic].who else { return None };
-        let index = self.journal.last(panic, |step| {
-            step.who == who && matches!(step.file(), Some((Verb::Reads(_), _)))
-        })?;
+        let steps = self.steps_between_rpcs(who, panic);
+        let is_read = |it: &&usize| matches!(self.steps[**it].file(), Some((Verb::Reads(_), _)));
+        let index = steps.iter().rfind(is_read);
+        if let Some((name, at)) = self.journal.opened_folders.get(&who)
+            && at > index.or(steps.first())?
+        {
+            return Some(format!("it last tried to read {name:?}, which names a folder"));
+        }
+        let index = *index?;
         let read = &self.steps[index];
         let (_, file) = read.file()?;
         // The writer may have used a temporary name.
@@ -149,10 +155,8 @@ impl Tasks<'_> {
             _ if self.input_index(&file.name).is_some() => "the test, as an input".to_owned(),
             _ => "none that the test has seen in this job".to_owned(),
         };
-        Some([
-            format!("its last read: at {:.3}, {who}{} {}", read.at, read.in_line(), read.what),
-            format!("  that file's writer: {writer}"),
-        ])
+        let read = format!("at {:.3}, {who}{} {}", read.at, read.in_line(), read.what);
+        Some(format!("its last read: {read}\n  that file's writer: {writer}"))
     }
 
     /// Lists the files that these steps have read, and those that they have not found.
@@ -177,6 +181,20 @@ impl Tasks<'_> {
         )
     }
 
+    /// Names a map task of which these steps have read several files. Only one is for a reduce task.
+    pub(super) fn find_reads_of_one_map(&self, steps: &[usize]) -> Option<String> {
+        let mut names = BTreeMap::<Task, BTreeSet<&str>>::new();
+        for &step in steps {
+            let Some((Verb::Reads(_), file)) = self.steps[step].file() else { continue };
+            let made = self.journal.last(step, |it| it.made() == Some(&file.name));
+            if let Some(task) = made.and_then(|made| self.task_at(self.steps[made].who, made)) {
+                names.entry(task).or_default().insert(&file.name);
+            }
+        }
+        let (task, names) = names.iter().max_by_key(|(_, names)| names.len())?;
+        (names.len() > 1).then(|| format!("{} wrote {} of them", self.name(*task), names.len()))
+    }
+
     /// Explains why one of these steps did not find a file. A process may probe for a file on
     /// purpose, so a diagnosis that cites a rule takes precedence.
     pub(super) fn explain_not_found(&self, steps: &[usize]) -> Option<Diagnosis> {
@@ -191,13 +209,19 @@ impl Tasks<'_> {
                 _ => false,
             };
             if let Some(removal) = self.journal.last(index, takes_away) {
-                // If the coordinator cannot find a file, it has handled two reports of one task.
-                let is_worker = self.steps[index].who != Who::Coordinator;
-                let rule = if is_worker { rule::KEEP_FILES } else { rule::ONE_ATTEMPT };
-                let error = self.blame(missed, removal, rule);
-                // A rename may have taken a temporary name that two attempts share.
+                let error = self.blame(missed, removal, rule::KEEP_FILES);
                 let is_removed = matches!(self.steps[removal].file(), Some((Verb::Removes, _)));
-                return Some(if is_worker && is_removed { error } else { error.hint_only() });
+                let hint = self.dropped_file_hint(removal);
+                return Some(match [self.steps[index].who, self.steps[removal].who] {
+                    // The coordinator has handled two reports of one task.
+                    [Who::Coordinator, Who::Coordinator] => {
+                        error.rule(rule::ONE_ATTEMPT).hint_only()
+                    }
+                    [Who::Coordinator, Who::Worker(_)] => Diagnosis { rule: None, hint, ..error },
+                    _ if is_removed => Diagnosis { hint, ..error },
+                    // A rename may have taken a temporary name that two attempts share.
+                    _ => error.hint_only(),
+                });
             }
             if !is_mapping
                 && self.steps[index].who != Who::Coordinator
@@ -304,7 +328,12 @@ impl Tasks<'_> {
             .journal
             .last(attempt.report?, |it| it.who == attempt.worker && it.made().is_some())
         {
-            Some(step) => Some(self.blame(error, step, rule::ALL_OUTPUTS)),
+            Some(step) => {
+                let text = format!("{}:", error.text);
+                let error =
+                    Diagnosis { text, blamed_step: Some(step), ..error.rule(rule::ALL_OUTPUTS) };
+                Some(self.follow_file(error, step))
+            }
             None => Some(error.rule(rule::ALL_OUTPUTS)),
         }
     }
