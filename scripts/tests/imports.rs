@@ -1,5 +1,6 @@
 //! Checks the module layering. No module imports a command (a public module of this library),
-//! except its own submodules, and the folders of the tester and of `story` import only lower ones.
+//! except its own submodules, and the folders of the tester, `story` and `handout` import only
+//! lower ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -74,22 +75,33 @@ const STORY_LAYERS: [&str; 7] =
 
 #[test]
 fn the_folders_of_story_import_only_lower_ones() {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../kit/story/src");
+    assert_layers("kit/story/src", &STORY_LAYERS);
+}
+
+#[test]
+fn the_folders_of_handout_import_only_lower_ones() {
+    let layers = ["files", "catalog", "text", "cargo", "workspace", "update", "options", "main"];
+    assert_layers("course/handout/src", &layers);
+}
+
+/// Checks that `layers` are all top modules of a crate, and that each imports only earlier ones.
+fn assert_layers(folder: &str, layers: &[&str]) {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder);
     let mut wrong = Vec::new();
     for entry in fs::read_dir(&sources).unwrap() {
         let path = entry.unwrap().path().with_extension("");
-        if !path.ends_with("lib") && !STORY_LAYERS.iter().any(|layer| path.ends_with(layer)) {
+        if !path.ends_with("lib") && !layers.iter().any(|layer| path.ends_with(layer)) {
             wrong.push(format!("{} is in no layer", path.display()));
         }
     }
-    for (level, layer) in STORY_LAYERS.iter().enumerate() {
+    for (level, layer) in layers.iter().enumerate() {
         for (module, name) in imports_of_folder(&sources, layer) {
-            if !STORY_LAYERS[..=level].contains(&&*name) {
+            if !layers[..=level].contains(&&*name) {
                 wrong.push(format!("{} imports crate::{name}", module.display()));
             }
         }
     }
-    assert!(wrong.is_empty(), "the order is {STORY_LAYERS:?}, but:\n{}", wrong.join("\n"));
+    assert!(wrong.is_empty(), "the order is {layers:?}, but:\n{}", wrong.join("\n"));
 }
 
 /// Returns each import of a top module and its submodules: who imports, and what.

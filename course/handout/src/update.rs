@@ -1,33 +1,49 @@
 //! Brings a workspace up to date, from the kit or from the repository of a class.
 //!
+//! Both commands take the same steps:
+//!
+//! | step | file | contents |
+//! |---|---|---|
+//! | 1 | `source` | the latest files, and the earlier versions that were handed out |
+//! | 2 | `comparison` | what the student has edited, and which labs they have begun |
+//! | 3 | `plan` | what happens to each file; `policy` has the differences between the commands |
+//! | 4 | `changes` | saves files, and then replaces or removes them |
+//!
 //! An update checks everything before it changes anything. Each write is atomic, and
-//! `.handout.json` is written last, so an interrupted update loses nothing and can be retried.
+//! `.handout.json` is written last, so an interrupted update loses nothing and can be repeated.
 //!
 //! The source files of a lab use each other, so old and new ones must not be mixed. For example, a
 //! new `server.rs` may name a field that the student has renamed in `common.rs`. So if the student
-//! has edited one file of a lab, all its source files stay. Otherwise the update replaces them all.
+//! has begun a lab, all its source files stay. Otherwise the update replaces them all.
 //!
-//! | file | contents |
+//! | other files | contents |
 //! |---|---|
-//! | `from_kit`, `readme` | `handout --update`, and its merge of the README |
-//! | `from_class` | `lab update`, and `handout --update --from` |
-//! | `address` | the address of the class's repository |
-//! | `history` | reads that repository |
-//! | `rules` | decides what happens to each of the student's files |
-//! | `changes` | saves files, and then replaces or removes them |
+//! | `from_kit` | the command `handout --update` |
+//! | `from_class` | the command `lab update`, which is also `handout --update --from` |
+//! | `address`, `history` | the address of the class's repository, and its files |
+//! | `edited_provided` | finds the edits of provided files that `handout --update` refuses |
+//! | `readme`, `root_manifest`, `own_packages` | merge the README and the top `Cargo.toml` |
+//! | `legacy` | what only the workspaces of older releases need |
 
 mod address;
 mod changes;
+mod comparison;
+mod edited_provided;
 pub mod from_class;
 pub(crate) mod from_kit;
 mod history;
+mod legacy;
+mod own_packages;
+mod plan;
+mod policy;
 mod readme;
-mod rules;
+mod root_manifest;
+mod source;
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use crate::links;
+use crate::files::links;
 
 /// The folder with the address of the class, and with the files that updates have replaced.
 const STATE_DIR: &str = ".lab-update";

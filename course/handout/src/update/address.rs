@@ -3,7 +3,7 @@
 use std::path::{self, Path, PathBuf};
 
 use super::STATE_DIR;
-use crate::{checkout, git};
+use crate::files::{checkout, git};
 
 /// A shorter part of a login is not a token, but a name such as `git`.
 const MIN_TOKEN_BYTES: usize = 4;

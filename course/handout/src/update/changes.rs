@@ -7,9 +7,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::STATE_DIR;
-use crate::item::Item;
-use crate::{checkout, failed, links, record};
+use super::policy::Policy;
+use super::{STATE_DIR, list};
+use crate::files::item::Item;
+use crate::files::{checkout, failed, links};
+use crate::workspace::record;
 
 /// A file to write or remove.
 pub(super) struct Change {
@@ -27,15 +29,22 @@ pub(super) fn read(path: &Path) -> Result<Option<Vec<u8>>, String> {
     fs::read(path).map(Some).map_err(|error| failed("read", path, &error))
 }
 
-/// Returns an error if a change would go through a link, or needs the place of something else.
-pub(super) fn check_paths(workspace: &Path, changes: &[Change]) -> Result<(), String> {
+/// Returns an error if a change needs the place of something else, or goes through a forbidden link.
+pub(super) fn check_paths(
+    workspace: &Path,
+    changes: &[Change],
+    policy: &Policy,
+) -> Result<(), String> {
     let removals = changes.iter().filter(|change| change.new.is_none());
     let removed = BTreeSet::from_iter(removals.map(|change| workspace.join(&change.path)));
     let ignore_file = ignore_file();
     for file in changes.iter().map(|change| &change.path).chain([&ignore_file]) {
         for path in file.ancestors().filter(|path| !path.as_os_str().is_empty()) {
             let full = workspace.join(path);
-            let Ok(found) = full.symlink_metadata() else { continue };
+            let Ok(mut found) = full.symlink_metadata() else { continue };
+            if policy.follows_links {
+                found = full.metadata().unwrap_or(found);
+            }
             let fits = if path == file { found.is_file() } else { found.is_dir() };
             if found.is_symlink() {
                 let name = printing::escaped_name(path);
@@ -44,16 +53,11 @@ pub(super) fn check_paths(workspace: &Path, changes: &[Change]) -> Result<(), St
                      with a copy, and run this again"
                 ));
             } else if !fits && !disappears(&full, &removed) {
-                return Err(in_the_way(path));
+                return Err((policy.in_the_way)(&list([path])));
             }
         }
     }
     Ok(())
-}
-
-pub(super) fn in_the_way(path: &Path) -> String {
-    let name = links::to_slash(path);
-    format!("your {name} is in the way of the update: rename it, and run this again")
 }
 
 /// Returns whether a path is free after these files are removed, with the folders that they empty.
@@ -69,12 +73,28 @@ fn ignore_file() -> PathBuf {
 
 /// Creates the update's own folder. It ignores itself, so it needs no line in the student's files.
 pub(super) fn create_state_dir(workspace: &Path) -> Result<(), String> {
-    check_paths(workspace, &[])?;
     checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n", false)
 }
 
+/// Saves the files, and makes the changes. Returns a sentence for the user, unless there are none.
+pub(super) fn save_and_apply(
+    workspace: &Path,
+    changes: &mut [Change],
+) -> Result<Option<String>, String> {
+    let saved = save(workspace, changes)?;
+    let saved = saved.map(|folder| format!(" The earlier files are in {}.", list([folder])));
+    let saved = saved.unwrap_or_default();
+    apply(workspace, changes)
+        .map_err(|error| format!("{error}. The update is incomplete: run it again.{saved}"))?;
+    Ok(match changes.len() {
+        0 => None,
+        1 => Some(format!("Updated 1 file: commit it.{saved}")),
+        count => Some(format!("Updated {count} files: commit them.{saved}")),
+    })
+}
+
 /// Copies the files that will change into a new folder, and returns it if there are any.
-pub(super) fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBuf>, String> {
+fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBuf>, String> {
     if changes.iter().all(|change| change.old.is_none()) {
         return Ok(None);
     }
@@ -93,14 +113,22 @@ pub(super) fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBu
 }
 
 /// Makes the changes. Removals come first, because a new folder may need the path of an old file.
-pub(super) fn apply(workspace: &Path, changes: &mut [Change]) -> Result<(), String> {
+///
+/// The order of the paths puts a merged `README.md` before its original in `kit`. In the other
+/// order, the repetition of an interrupted update would find no new text to merge.
+fn apply(workspace: &Path, changes: &mut [Change]) -> Result<(), String> {
     changes.sort_by_key(|change| (change.path == Path::new(record::NAME), change.new.is_some()));
     for Change { path, old, new } in changes {
+        let full = workspace.join(&path);
         // An editor may have saved the file after it was copied.
-        if read(&workspace.join(&path))? != *old {
+        if read(&full)? != *old {
             return Err(format!("{} has changed meanwhile", links::to_slash(path)));
         }
         match new {
+            // The student's settings may be a link to a file that several workspaces share.
+            Some(item) if item.is_students && full.is_symlink() => {
+                checkout::write(&full.canonicalize().unwrap_or(full), &item.contents, false)?;
+            }
             Some(item) => item.write(workspace)?,
             None => checkout::remove_and_prune(workspace, path)?,
         }

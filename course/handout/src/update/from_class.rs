@@ -3,14 +3,16 @@
 //! This update copies whole files, and never writes to the student's `.git`. A merge would mix the
 //! class's code into a begun lab, and a later rebase would undo any repair of that.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::address::Address;
-use super::history::History;
-use super::rules::{self, Note, Plan};
-use super::{changes, list};
-use crate::record::{self, Record};
-use crate::{checkout, failed, git};
+use super::comparison::Comparison;
+use super::plan::{Note, Plan, Planner};
+use super::source::Source;
+use super::{changes, history, list, policy};
+use crate::files::{checkout, failed, git};
+use crate::workspace::record::{self, Record};
 
 /// What the student asks for.
 #[derive(Debug)]
@@ -56,27 +58,23 @@ fn update(
     is_origin: bool,
     request: &Request,
 ) -> Result<String, String> {
-    let class = History::fetch(address, &checkout::read(&workspace.join(record::NAME))?)?;
+    let class = history::fetch(address, &checkout::read(&workspace.join(record::NAME))?)?;
     // A shell completes the name of a lab with a slash.
-    let take = Vec::from_iter(request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\'])));
-    check_class(record, &class, &take, request.force)?;
-    let mut plan = rules::plan(workspace, record, &class, &take)?;
+    let taken = request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\']).to_owned());
+    let taken = &BTreeSet::from_iter(taken);
+    check_class(record, &class, taken, request.force)?;
+    let comparison = &Comparison::new(workspace, record, &class)?;
+    let kept = &(&comparison.begun_labs() - taken);
+    let mut plan = Planner { comparison, policy: &policy::FROM_CLASS, kept, taken }.plan()?;
 
     changes::create_state_dir(workspace)?;
     if !is_origin {
         address.remember(workspace)?;
     }
-    let saved = changes::save(workspace, &plan.changes)?;
-    let saved = saved.map(|folder| format!(" The earlier files are in {}.", list([folder])));
-    let saved = saved.unwrap_or_default();
-    changes::apply(workspace, &mut plan.changes)
-        .map_err(|error| format!("{error}. The update is incomplete: run it again.{saved}"))?;
-
-    let summary = match plan.changes.len() {
-        0 if is_origin => "Your `origin` has nothing new.".to_owned(),
-        0 => "Up to date.".to_owned(),
-        1 => format!("Updated 1 file: commit it.{saved}"),
-        count => format!("Updated {count} files: commit them.{saved}"),
+    let summary = match changes::save_and_apply(workspace, &mut plan.changes)? {
+        Some(summary) => summary,
+        None if is_origin => "Your `origin` has nothing new.".to_owned(),
+        None => "Up to date.".to_owned(),
     };
     let command = if is_origin { "scripts/lab update ADDRESS" } else { "scripts/lab update" };
     let text = describe_notes(&plan, &class.record, command) + &summary;
@@ -105,7 +103,12 @@ fn check_conflicts(workspace: &Path) -> Result<(), String> {
     }
 }
 
-fn check_class(own: &Record, class: &History, take: &[&str], force: bool) -> Result<(), String> {
+fn check_class(
+    own: &Record,
+    class: &Source,
+    take: &BTreeSet<String>,
+    force: bool,
+) -> Result<(), String> {
     if class.record.year != own.year {
         return Err(format!(
             "this repository has the labs of {}, but your workspace has those of {}",
@@ -121,7 +124,7 @@ fn check_class(own: &Record, class: &History, take: &[&str], force: bool) -> Res
         );
     }
     let labs = class.record.lab_folders();
-    for &lab in take {
+    for lab in take {
         if !labs.contains(lab) {
             return Err(format!("the class has no lab `{lab}`: choose from {}", list(labs)));
         } else if !class.record.is_solved(lab) && !force {

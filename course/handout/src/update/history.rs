@@ -7,26 +7,15 @@ use serde_json::Value;
 
 use super::STATE_DIR;
 use super::address::Address;
-use crate::item::Item;
-use crate::own_packages::ROOT_MANIFEST;
-use crate::record::{self, Record};
-use crate::{checkout, git};
+use super::source::Source;
+use crate::files::item::Item;
+use crate::files::originals::ROOT_MANIFEST;
+use crate::files::{checkout, git};
+use crate::workspace::record::{self, Record};
 
 /// How Git's mode of a regular file begins. Links and submodules have other modes.
 const FILE_MODE: &[u8] = b"100";
 const PROGRAM_MODE: &[u8] = b"100755";
-
-/// The default branch of a class's repository.
-pub(super) struct History {
-    pub(super) record: Record,
-    pub(super) latest: BTreeMap<PathBuf, Item>,
-    /// All contents that each file has ever had, with LF line endings.
-    pub(super) versions: BTreeMap<PathBuf, Vec<Vec<u8>>>,
-    /// The files that have changed since the class first had the student's record, or `None` if it
-    /// never had it. The student may have some of these changes already, because an instructor's
-    /// own commit leaves the record as it is. So this serves only for the notes.
-    pub(super) changed: Option<BTreeSet<PathBuf>>,
-}
 
 /// One version of a file.
 struct Version {
@@ -36,50 +25,48 @@ struct Version {
     blob: String,
 }
 
-impl History {
-    /// Clones the repository. `own_record` is the text of the student's `.handout.json`.
-    pub(super) fn fetch(address: &Address, own_record: &[u8]) -> Result<Self, String> {
-        git::with_temp_folder(|clone| {
-            let arguments = ["clone", "--quiet", "--bare", "--", address.for_git(), "."];
-            git::run_with_all_errors(clone, arguments, "").map_err(|error| {
-                let error = Vec::from_iter(error.split_whitespace()).join(" ");
-                let error = address.hide_token(&error);
-                format!("cannot fetch the class's repository: {}", error.replace("fatal: ", ""))
-            })?;
-            Self::read(clone, own_record)
-        })
-    }
+/// Clones the repository, and reads its default branch. `own_record` is the text of the student's `.handout.json`.
+pub(super) fn fetch(address: &Address, own_record: &[u8]) -> Result<Source, String> {
+    git::with_temp_folder(|clone| {
+        let arguments = ["clone", "--quiet", "--bare", "--", address.for_git(), "."];
+        git::run_with_all_errors(clone, arguments, "").map_err(|error| {
+            let error = Vec::from_iter(error.split_whitespace()).join(" ");
+            let error = address.hide_token(&error);
+            format!("cannot fetch the class's repository: {}", error.replace("fatal: ", ""))
+        })?;
+        read(clone, own_record)
+    })
+}
 
-    fn read(clone: &Path, own_record: &[u8]) -> Result<Self, String> {
-        let all = list_versions(clone)?;
-        let blobs = read_blobs(clone, &all)?;
-        // An empty repository has no HEAD.
-        let latest = if all.is_empty() { BTreeMap::new() } else { latest_files(clone, &blobs)? };
-        for name in [record::NAME, ROOT_MANIFEST] {
-            if !latest.contains_key(Path::new(name)) {
-                return Err(format!(
-                    "this is not the repository of a class: its default branch has no {name} in \
-                     the top folder"
-                ));
-            }
+fn read(clone: &Path, own_record: &[u8]) -> Result<Source, String> {
+    let (all, removed) = list_versions(clone)?;
+    let blobs = read_blobs(clone, &all)?;
+    // An empty repository has no HEAD.
+    let latest = if all.is_empty() { BTreeMap::new() } else { latest_files(clone, &blobs)? };
+    for name in [record::NAME, ROOT_MANIFEST] {
+        if !latest.contains_key(Path::new(name)) {
+            return Err(format!(
+                "this is not the repository of a class: its default branch has no {name} in \
+                 the top folder"
+            ));
         }
-        let record = &latest[Path::new(record::NAME)];
-        let record = Record::parse(&record.contents, &format!("the class's {}", record::NAME))?;
-
-        // An editor may have formatted the student's record.
-        let parse = |text| serde_json::from_slice::<Value>(text).ok();
-        let mut records = all.iter().filter(|version| version.path == Path::new(record::NAME));
-        let mut changed = None;
-        if let Some(base) = records.rfind(|it| parse(&blobs[&it.blob]) == parse(own_record)) {
-            let compare = ["diff-tree", "-r", "-z", "--name-only", &base.commit, "HEAD", "--"];
-            changed = Some(BTreeSet::from_iter(git::parse_paths(&run(clone, &compare, "")?)));
-        }
-        let mut versions: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for Version { path, blob, .. } in all {
-            versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
-        }
-        Ok(History { record, latest, versions, changed })
     }
+    let record = &latest[Path::new(record::NAME)];
+    let record = Record::parse(&record.contents, &format!("the class's {}", record::NAME))?;
+
+    // An editor may have formatted the student's record.
+    let parse = |text| serde_json::from_slice::<Value>(text).ok();
+    let mut records = all.iter().filter(|version| version.path == Path::new(record::NAME));
+    let mut changed = None;
+    if let Some(base) = records.rfind(|it| parse(&blobs[&it.blob]) == parse(own_record)) {
+        let compare = ["diff-tree", "-r", "-z", "--name-only", &base.commit, "HEAD", "--"];
+        changed = Some(BTreeSet::from_iter(git::parse_paths(&run(clone, &compare, "")?)));
+    }
+    let mut versions: BTreeMap<_, Vec<_>> = BTreeMap::new();
+    for Version { path, blob, .. } in all {
+        versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
+    }
+    Ok(Source { record, latest, versions, removed, changed })
 }
 
 /// Names the clone explicitly, because the setting `safe.bareRepository` may require that.
@@ -87,28 +74,31 @@ fn run(clone: &Path, arguments: &[&str], input: &str) -> Result<Vec<u8>, String>
     git::run(clone, [&["--git-dir=."], arguments].concat(), input)
 }
 
-/// Returns the versions of all regular files, the latest first.
-fn list_versions(clone: &Path) -> Result<Vec<Version>, String> {
+/// Returns the versions of all regular files, the latest first, and the files that a commit has removed.
+fn list_versions(clone: &Path) -> Result<(Vec<Version>, BTreeSet<PathBuf>), String> {
     let commits = run(clone, &["rev-list", "--topo-order", "--ignore-missing", "HEAD", "--"], "")?;
     let compare = ["diff-tree", "--stdin", "-r", "-m", "--root", "-z"];
     let output = run(clone, &compare, &String::from_utf8_lossy(&commits))?;
     let mut fields = output.split(|&byte| byte == 0);
     let mut commit = String::new();
     let mut versions = Vec::new();
+    let mut removed = BTreeSet::new();
     while let Some(field) = fields.next() {
         // A commit is followed by two fields for each change: `:MODE MODE BLOB BLOB STATUS`, and
         // the path.
         let field = String::from_utf8_lossy(field);
-        let [_, mode, _, blob, _] = Vec::from_iter(field.split(' '))[..] else {
+        let [_, mode, _, blob, status] = Vec::from_iter(field.split(' '))[..] else {
             commit = field.into_owned();
             continue;
         };
         let path = checkout::path_from_bytes(fields.next().unwrap_or_default());
-        if mode.as_bytes().starts_with(FILE_MODE) && is_workspace_file(&path) {
+        if status == "D" {
+            removed.insert(path);
+        } else if mode.as_bytes().starts_with(FILE_MODE) && is_workspace_file(&path) {
             versions.push(Version { path, commit: commit.clone(), blob: blob.to_owned() });
         }
     }
-    Ok(versions)
+    Ok((versions, removed))
 }
 
 /// Returns whether a path is inside a workspace, and outside the folders of Git and of the update.

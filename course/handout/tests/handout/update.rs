@@ -178,7 +178,7 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
     std::fs::rename(root.join("kit/course.toml"), root.join("kit/plan")).unwrap();
     assert_eq!(run_handout(&root, "--update"), (Some(0), String::new()));
     assert_eq!(workspace.git("diff --name-only HEAD"), "");
-    assert_eq!(workspace.git("ls-files --others"), "docs/notes.md\nkit/plan\n");
+    assert_eq!(workspace.git("ls-files --others --exclude-standard"), "docs/notes.md\nkit/plan\n");
     assert!(!workspace.has("labrt"));
 }
 

@@ -1,0 +1,216 @@
+//! Runs Git to list, hash, commit and patch files.
+
+use std::ffi::OsStr;
+use std::io::{ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output, Stdio};
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::{env, fs};
+
+use crate::files::{checkout, failed};
+
+/// Git sets these for hooks. If inherited, they would point our commands at a different repository.
+const HOOK_ENV_VARS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
+
+const AUTHOR_EMAIL: &str = "labs@localhost";
+
+const SHA256_HEX_DIGITS: usize = 64;
+
+/// Returns a Git command that runs in a folder and ignores any enclosing repository. Otherwise the
+/// paths in a patch would be relative to that repository's root, and `git apply` would silently
+/// skip all files as being outside the folder.
+fn git_command<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
+    let mut command = Command::new("git");
+    // Without this option, `git status` would write to the index.
+    command.arg("--no-optional-locks").args(arguments).current_dir(folder).env("LC_ALL", "C");
+    command.env("GIT_CEILING_DIRECTORIES", folder.parent().unwrap_or(folder));
+    // Git cannot fetch between repositories with different hashes, and Git 3 defaults to SHA-256.
+    command.env("GIT_DEFAULT_HASH", "sha1");
+    for name in HOOK_ENV_VARS {
+        command.env_remove(name);
+    }
+    command
+}
+
+/// Runs Git with this input, and returns its output or its first error message.
+pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, String>
+where
+    I: IntoIterator<Item: AsRef<OsStr>>,
+{
+    run_with_all_errors(folder, arguments, input).map_err(|all| {
+        let line = all.lines().find(|line| line.starts_with("error: "));
+        let line = line.or(all.lines().next()).unwrap_or_default();
+        line.trim_start_matches("error: ").trim_start_matches("fatal: ").to_owned()
+    })
+}
+
+/// Like [`run`], but an error has all lines of Git's message.
+pub(crate) fn run_with_all_errors<I: IntoIterator<Item: AsRef<OsStr>>>(
+    folder: &Path,
+    arguments: I,
+    input: &str,
+) -> Result<Vec<u8>, String> {
+    let done = run_with_input(&mut git_command(folder, arguments), input);
+    let Output { status, stdout, stderr } =
+        done.map_err(|error| format!("cannot run git: {error}"))?;
+    if status.success() {
+        return Ok(stdout);
+    }
+    Err(if stderr.is_empty() {
+        "no message".into()
+    } else {
+        String::from_utf8_lossy(&stderr).into()
+    })
+}
+
+/// Creates a repository, and commits all files of the folder with this message.
+pub fn create(folder: &Path, message: &str) -> Result<(), String> {
+    let author = ["-c", "user.name=labs", "-c", &format!("user.email={AUTHOR_EMAIL}")];
+    let commit = ["commit", "--quiet", "--no-verify", "--no-gpg-sign", "--message", message];
+    run(folder, ["init", "--quiet"], "")?;
+    run(folder, ["add", "--all"], "")?;
+    // Without this, a workspace from Windows would have no executable scripts elsewhere.
+    let mut scripts = files(folder)?;
+    scripts.retain(|name| fs::read(folder.join(name)).is_ok_and(|it| checkout::is_script(&it)));
+    let chmod = ["update-index", "--chmod=+x", "--"].map(PathBuf::from);
+    run(folder, chmod.iter().chain(&scripts), "")?;
+    run(folder, author.iter().chain(&commit), "").map(|_| ())
+}
+
+fn run_with_input(command: &mut Command, input: &str) -> std::io::Result<Output> {
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = command.spawn()?;
+    let mut pipe = child.stdin.take().expect("the input is a pipe");
+    // Write from a separate thread, because Git may block on a full output pipe.
+    std::thread::scope(|scope| {
+        // Ignore write errors: if Git exits before reading all input, its output says why.
+        scope.spawn(move || pipe.write_all(input.as_bytes()));
+        child.wait_with_output()
+    })
+}
+
+/// Returns the tracked files and the new files of a working tree, but not the ignored
+/// files. The folder need not be a repository: it may come from a ZIP file.
+pub fn files(root: &Path) -> Result<Vec<PathBuf>, String> {
+    let list = ["ls-files", "-z", "--cached", "--others", "--exclude-standard"];
+    let names = if root.join(".git").exists() {
+        run(root, list, "")
+    } else {
+        run_in_temp_repo(root, None, &list, "")
+    }?;
+    Ok(parse_paths(&names))
+}
+
+/// Returns the untracked files of a working tree, or none if Git does not track the tree at all.
+pub(crate) fn untracked_files(root: &Path) -> Result<Vec<PathBuf>, String> {
+    if !root.join(".git").exists() || run(root, ["ls-files", "Cargo.toml"], "")?.is_empty() {
+        return Ok(Vec::new());
+    }
+    Ok(parse_paths(&run(root, ["ls-files", "-z", "--others", "--exclude-standard"], "")?))
+}
+
+pub(crate) fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
+    names
+        .split(|&byte| byte == 0)
+        .filter(|name| !name.is_empty())
+        .map(checkout::path_from_bytes)
+        .collect()
+}
+
+/// Returns whether a file with this text has this hash.
+pub(crate) fn has_hash(folder: &Path, text: &[u8], hash: &str) -> Result<bool, String> {
+    Ok(hash_of(folder, text, hash)? == hash)
+}
+
+/// Returns the hash of a file with this text, with the algorithm of `sample_hash`.
+pub(crate) fn hash_of(folder: &Path, text: &[u8], sample_hash: &str) -> Result<String, String> {
+    let text = String::from_utf8_lossy(text);
+    let hash = run_in_temp_repo(folder, Some(sample_hash), &["hash-object", "--stdin"], &text)?;
+    Ok(String::from_utf8_lossy(hash.trim_ascii()).into_owned())
+}
+
+/// Returns the file hashes of the root commit, if [`create`] made it with this message.
+pub(crate) fn first_commit_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
+    let text = |arguments: &[&str]| {
+        String::from_utf8_lossy(&run(folder, arguments, "").unwrap_or_default()).into_owned()
+    };
+    let (first, end) = (
+        text(&["log", "--max-parents=0", "--format=%H %ce %s"]),
+        format!(" {AUTHOR_EMAIL} {message}"),
+    );
+    let Some(commit) = first.lines().find_map(|line| line.strip_suffix(&end)) else {
+        return Vec::new();
+    };
+    let file = |line: &str| {
+        let (about, path) = line.split_once('\t')?;
+        Some((path.into(), about.rsplit(' ').next()?.to_owned()))
+    };
+    text(&["ls-tree", "-r", commit]).lines().filter_map(file).collect()
+}
+
+/// Runs Git as if the folder were a new repository, but changes nothing there. The repository uses
+/// the algorithm of `sample_hash`, or else SHA-1.
+pub(crate) fn run_in_temp_repo(
+    folder: &Path,
+    sample_hash: Option<&str>,
+    arguments: &[&str],
+    input: &str,
+) -> Result<Vec<u8>, String> {
+    let mut init = vec!["init", "--quiet", "--bare"];
+    if sample_hash.is_some_and(|hash| hash.len() == SHA256_HEX_DIGITS) {
+        init.push("--object-format=sha256");
+    }
+    with_temp_folder(|empty| {
+        run(empty, init, "")?;
+        let options = ["--git-dir".as_ref(), empty.as_os_str(), "--work-tree=.".as_ref()];
+        run(folder, options.into_iter().chain(arguments.iter().map(OsStr::new)), input)
+    })
+}
+
+/// Runs `work` in an empty temporary folder. Other users cannot read it, because a clone stores its address.
+pub(crate) fn with_temp_folder<T>(
+    work: impl FnOnce(&Path) -> Result<T, String>,
+) -> Result<T, String> {
+    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
+    let builder = &mut fs::DirBuilder::new();
+    #[cfg(unix)]
+    std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
+    let folder = loop {
+        let name = format!("handout-{}-{}", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
+        let folder = env::temp_dir().join(name);
+        match builder.create(&folder) {
+            Ok(()) => break folder,
+            // A killed process with the same ID has left it.
+            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+            Err(error) => return Err(failed("create", &folder, &error)),
+        }
+    };
+    let result = work(&folder);
+    // An error only leaves a temporary folder.
+    let _ = fs::remove_dir_all(&folder);
+    result
+}
+
+/// Returns the number of uncommitted changes.
+pub fn changes(root: &Path) -> Result<usize, String> {
+    let lines = run(root, ["status", "--porcelain"], "")?;
+    Ok(lines.split(|&byte| byte == b'\n').filter(|line| !line.is_empty()).count())
+}
+
+/// Applies a patch. With `options`, Git can check or revert the patch instead.
+pub fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String> {
+    let arguments = ["apply", "--whitespace=nowarn"].iter().chain(options);
+    run(folder, arguments, patch).map(|_| ())
+}
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn input_and_output_may_exceed_a_pipe() {
+        let input = "line\n".repeat(200_000);
+        let output = run_with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
+        assert_eq!(output.stdout.len(), 1_000_000);
+    }
+}
