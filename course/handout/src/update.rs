@@ -21,22 +21,27 @@
 //! | `from_kit` | the command `handout --update` |
 //! | `from_class` | the command `lab update`, which is also `handout --update --from` |
 //! | `address`, `history` | the address of the class's repository, and its files |
+//! | `repository`, `commits` | the student's stashes, branches and settings; reading commits |
+//! | `missing_files` | refuses a class's commit that would not build |
 //! | `edited_provided` | finds the edits of provided files that `handout --update` refuses |
 //! | `readme`, `root_manifest`, `own_packages` | merge the README and the top `Cargo.toml` |
 //! | `legacy` | what only the workspaces of older releases need |
 
 mod address;
 mod changes;
+mod commits;
 mod comparison;
 mod edited_provided;
 pub mod from_class;
 pub(crate) mod from_kit;
 mod history;
 mod legacy;
+mod missing_files;
 mod own_packages;
 mod plan;
 mod policy;
 mod readme;
+mod repository;
 mod root_manifest;
 mod source;
 
@@ -47,6 +52,9 @@ use crate::files::links;
 
 /// The folder with the address of the class, and with the files that updates have replaced.
 const STATE_DIR: &str = ".lab-update";
+
+/// `git commit -a` would omit the new files.
+const COMMIT_COMMANDS: &str = "`git add --all` and `git commit`";
 
 /// Lists paths for the user, in alphabetical order.
 fn list(paths: impl IntoIterator<Item: AsRef<Path>>) -> String {

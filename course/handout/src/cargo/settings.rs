@@ -11,6 +11,8 @@ use crate::files::{checkout, manifest};
 
 pub(crate) const CARGO_CONFIG: &str = ".cargo/config.toml";
 
+pub(crate) const EDITOR_SETTINGS: &str = ".vscode/settings.json";
+
 /// The file that ripgrep, VS Code and Helix read before a search.
 const IGNORE_FILE: &str = ".ignore";
 
@@ -104,8 +106,7 @@ pub(crate) fn ignore_file() -> Item {
 /// and its record does not list it.
 pub(crate) fn editor_settings(kit: &Path) -> Result<Item, String> {
     let contents = checkout::read(&kit.join("course/starter/vscode-settings.json"))?;
-    let path = ".vscode/settings.json".into();
-    Ok(Item { path, contents, is_students: true, is_program: false })
+    Ok(Item { path: EDITOR_SETTINGS.into(), contents, is_students: true, is_program: false })
 }
 
 /// Keeps `cargo test` from looking for unit tests in the binaries that the kit adds to a lab.
@@ -127,7 +128,7 @@ pub(crate) fn disable_bin_tests(items: &mut [Item]) -> Result<(), String> {
 
 /// Returns a `rustfmt.toml` that disables formatting for the crate with this root.
 pub(crate) fn rustfmt_opt_out(main: &Path) -> Item {
-    let text = "# These files belong to the course, and an update refuses to replace changed ones.\n\
+    let text = "# These files belong to the course, so an update replaces them.\n\
                 disable_all_formatting = true\n";
     let path = main.with_file_name("rustfmt.toml");
     Item { path, contents: text.into(), is_students: false, is_program: false }

@@ -177,7 +177,7 @@ pub(crate) fn with_temp_folder<T>(
     std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
     let folder = loop {
         let name = format!("handout-{}-{}", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
-        let folder = env::temp_dir().join(name);
+        let folder = std::path::absolute(env::temp_dir()).unwrap_or_default().join(name);
         match builder.create(&folder) {
             Ok(()) => break folder,
             // A killed process with the same ID has left it.

@@ -11,7 +11,7 @@ pub struct Item {
     pub path: PathBuf,
     /// The contents, translated to the year's names.
     pub contents: Vec<u8>,
-    /// Whether the file belongs to the student. An update changes it only if it is unedited.
+    /// Whether the file belongs to the student. Otherwise it is provided, and an update replaces it.
     pub is_students: bool,
     /// Whether the file is executable.
     pub is_program: bool,

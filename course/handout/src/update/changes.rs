@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::policy::Policy;
-use super::{STATE_DIR, list};
+use super::{COMMIT_COMMANDS, STATE_DIR, list};
 use crate::files::item::Item;
 use crate::files::{checkout, failed, links};
 use crate::workspace::record;
@@ -86,11 +86,12 @@ pub(super) fn save_and_apply(
     let saved = saved.unwrap_or_default();
     apply(workspace, changes)
         .map_err(|error| format!("{error}. The update is incomplete: run it again.{saved}"))?;
-    Ok(match changes.len() {
-        0 => None,
-        1 => Some(format!("Updated 1 file: commit it.{saved}")),
-        count => Some(format!("Updated {count} files: commit them.{saved}")),
-    })
+    let files = match changes.len() {
+        0 => return Ok(None),
+        1 => "1 file".to_owned(),
+        count => format!("{count} files"),
+    };
+    Ok(Some(format!("Updated {files}: now run {COMMIT_COMMANDS}.{saved}")))
 }
 
 /// Copies the files that will change into a new folder, and returns it if there are any.

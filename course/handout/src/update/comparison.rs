@@ -4,27 +4,34 @@
 //! the student's record. So this needs no commit, and no history in common with the class.
 //!
 //! A lab is *begun* if the student has edited its manifest, or has edited, added or deleted one of
-//! its Rust files. Provided files and the student's own tests do not count.
+//! its Rust files. Provided files and the student's own tests do not count. Work in a stash or on
+//! another local branch counts, because Git would later mix it into the updated files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use super::repository::Repository;
 use super::source::Source;
-use super::{changes, history};
-use crate::files::failed;
-use crate::workspace::record::Record;
+use super::{STATE_DIR, changes, commits, own_packages};
+use crate::cargo::settings::EDITOR_SETTINGS;
+use crate::files::{checkout, failed, git};
+use crate::workspace::record::{self, Record};
 
 pub(super) struct Comparison<'a> {
     pub(super) workspace: &'a Path,
     pub(super) record: &'a Record,
     pub(super) source: &'a Source,
-    /// The folders of the labs.
-    labs: BTreeSet<String>,
+    /// The folders of the labs. Each package that the instructor has added is a lab too.
+    pub(super) labs: BTreeSet<String>,
     /// The files that the update may change, with their contents if the student has them.
     pub(super) files: BTreeMap<PathBuf, Option<Vec<u8>>>,
     /// The files that the student has edited or added.
     pub(super) edited: BTreeSet<PathBuf>,
+    /// The files that the student's current branch has ever had.
+    committed: BTreeSet<PathBuf>,
+    /// The labs with work in a stash or on another branch, except those that were taken since.
+    pub(super) begun_elsewhere: BTreeSet<String>,
 }
 
 impl<'a> Comparison<'a> {
@@ -35,6 +42,11 @@ impl<'a> Comparison<'a> {
     ) -> Result<Self, String> {
         let mut labs = &record.lab_folders() | &source.record.lab_folders();
         labs.retain(|lab| source.versions.keys().any(|path| path.starts_with(lab)));
+        let mut unprovided = BTreeSet::from_iter(source.versions.keys());
+        unprovided.retain(|path| !record.has_kit_file(path) && !source.record.has_kit_file(path));
+        labs.extend(
+            own_packages::folders(unprovided.into_iter()).into_iter().filter(|it| !it.is_empty()),
+        );
         let mut paths = BTreeSet::from_iter(source.versions.keys().cloned());
         // The record also names the files that the source no longer knows. But if the student has
         // added a lab from the kit, it names what that lab needs, such as `mrapps`.
@@ -44,18 +56,70 @@ impl<'a> Comparison<'a> {
         for lab in &labs {
             find_sources(workspace, &Path::new(lab).join("src"), &mut paths)?;
         }
-        paths.retain(|path| history::is_workspace_file(path));
+        paths.retain(|path| commits::is_workspace_file(path) && path != Path::new(EDITOR_SETTINGS));
+        let aliases = remove_aliases(workspace, source, &mut paths);
         let mut files = BTreeMap::new();
         let mut edited = BTreeSet::new();
         for path in paths {
             let contents = changes::read(&workspace.join(&path))?;
-            if contents.as_ref().is_some_and(|own| !source.has_handed_out(&path, own)) {
+            let old_names = aliases.iter().filter(|(_, new)| *new == path).map(|(old, _)| old);
+            if let Some(own) = &contents
+                && !old_names.chain([&path]).any(|name| source.has_handed_out(name, own))
+            {
                 edited.insert(path.clone());
             }
             files.insert(path, contents);
         }
         let edited = &edited - &record.unedited_among(workspace, edited.iter())?;
-        Ok(Comparison { workspace, record, source, labs, files, edited })
+        let mut this = Comparison {
+            workspace,
+            record,
+            source,
+            labs,
+            files,
+            edited,
+            committed: BTreeSet::new(),
+            begun_elsewhere: BTreeSet::new(),
+        };
+        if let Some(repository) = Repository::of(workspace) {
+            this.read_repository(&repository)
+                .map_err(|error| format!("cannot ask Git for your other work: {error}"))?;
+        }
+        Ok(this)
+    }
+
+    fn read_repository(&mut self, repository: &Repository) -> Result<(), String> {
+        self.committed = repository.committed_files()?;
+        for (path, contents) in repository.other_work(|path| self.lab_begun_by(path).is_some())? {
+            let lab = self.lab_begun_by(&path).expect("the filter has checked this").to_owned();
+            if self.begun_elsewhere.contains(&lab) || self.taken_marker(&lab).exists() {
+                continue;
+            }
+            let is_edit = match (contents, self.record.hash_of(&path)) {
+                (None, _) => self.was_handed_over(&path),
+                (Some(own), _) if self.source.has_handed_out(&path, &own) => false,
+                (Some(own), Some(hash)) => !git::has_hash(self.workspace, &own, hash)?,
+                (Some(_), None) => true,
+            };
+            if is_edit {
+                self.begun_elsewhere.insert(lab);
+            }
+        }
+        Ok(())
+    }
+
+    /// Remembers that the user has replaced these labs, although a stash or a branch has work on
+    /// them. That work then no longer keeps the fixes of the solution away.
+    pub(super) fn remember_taken(&self, labs: &BTreeSet<String>) -> Result<(), String> {
+        for lab in labs.intersection(&self.begun_elsewhere) {
+            changes::create_state_dir(self.workspace)?;
+            checkout::write(&self.taken_marker(lab), b"", false)?;
+        }
+        Ok(())
+    }
+
+    fn taken_marker(&self, lab: &str) -> PathBuf {
+        self.workspace.join(STATE_DIR).join(format!("{lab}.taken"))
     }
 
     /// Returns the lab whose code includes this file. The programs that a lab provides are not code.
@@ -72,22 +136,30 @@ impl<'a> Comparison<'a> {
             || self.record.has_kit_file(path) && !self.source.latest.contains_key(path)
     }
 
-    /// Returns whether the student has deleted a file. An update's own removals do not count: the
-    /// source lacks such a file, or has lacked it.
+    /// Returns the lab that an edit of this file begins. Editors leave hidden files behind.
+    fn lab_begun_by(&self, path: &Path) -> Option<&str> {
+        let is_source = path.extension() == Some("rs".as_ref()) || path.ends_with("Cargo.toml");
+        let is_hidden = path.iter().any(|name| name.as_encoded_bytes().starts_with(b"."));
+        self.lab_of(path).filter(|_| is_source && !is_hidden)
+    }
+
     pub(super) fn is_deleted(&self, path: &Path) -> bool {
-        self.files.get(path).is_some_and(Option::is_none)
-            && self.record.hash_of(path).is_some()
-            && self.source.latest.contains_key(path)
-            && !self.source.removed.contains(path)
+        self.files.get(path).is_some_and(Option::is_none) && self.was_handed_over(path)
+    }
+
+    /// Returns whether the student has got a file, and no update can have removed it since.
+    fn was_handed_over(&self, path: &Path) -> bool {
+        // No record lists the instructor's own files.
+        let was_there = self.record.hash_of(path).is_some()
+            || self.source.record.hash_of(path).is_none() && self.committed.contains(path);
+        was_there && self.source.latest.contains_key(path) && !self.source.removed.contains(path)
     }
 
     pub(super) fn begun_labs(&self) -> BTreeSet<String> {
         let mut present = BTreeSet::new();
         let mut begun = BTreeSet::new();
         for (path, contents) in &self.files {
-            let Some(lab) = self.lab_of(path).filter(|_| is_rust_or_manifest(path)) else {
-                continue;
-            };
+            let Some(lab) = self.lab_begun_by(path) else { continue };
             if contents.is_some() {
                 present.insert(lab.to_owned());
             }
@@ -96,12 +168,27 @@ impl<'a> Comparison<'a> {
             }
         }
         // Without any of its files, a lab must come back, because the top manifest lists it.
-        &begun & &present
+        &(&begun | &self.begun_elsewhere) & &present
     }
 }
 
-fn is_rust_or_manifest(path: &Path) -> bool {
-    path.extension() == Some("rs".as_ref()) || path.ends_with("Cargo.toml")
+/// On a file system that ignores case, removes the obsolete paths that lead to a current file, as
+/// `Notes.md` leads to `notes.md`. Returns each with that file's path.
+fn remove_aliases(
+    workspace: &Path,
+    source: &Source,
+    paths: &mut BTreeSet<PathBuf>,
+) -> Vec<(PathBuf, PathBuf)> {
+    let mut aliases = Vec::new();
+    if workspace.join(record::NAME.to_uppercase()).exists() {
+        let fold = |path: &Path| path.to_string_lossy().replace('\\', "/").to_lowercase();
+        let current = BTreeMap::from_iter(source.latest.keys().map(|path| (fold(path), path)));
+        for path in paths.iter().filter(|path| !source.latest.contains_key(*path)) {
+            aliases.extend(current.get(&fold(path)).map(|&new| (path.clone(), new.clone())));
+        }
+    }
+    paths.retain(|path| aliases.iter().all(|(old, _)| old != path));
+    aliases
 }
 
 /// Adds the Rust files in a folder and below it, except hidden ones, which editors leave behind.

@@ -9,9 +9,10 @@ use std::path::Path;
 use super::address::Address;
 use super::comparison::Comparison;
 use super::plan::{Note, Plan, Planner};
+use super::repository::Repository;
 use super::source::Source;
-use super::{changes, history, list, policy};
-use crate::files::{checkout, failed, git};
+use super::{COMMIT_COMMANDS, changes, history, list, missing_files, policy};
+use crate::files::{checkout, failed};
 use crate::workspace::record::{self, Record};
 
 /// What the student asks for.
@@ -31,7 +32,9 @@ pub struct Request {
 ///
 /// For bad input, which changes no file, or if a file cannot be written.
 pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
-    check_conflicts(workspace)?;
+    if let Some(repository) = Repository::of(workspace) {
+        repository.check_conflicts()?;
+    }
     let record = Record::read(workspace)?;
     let workspace =
         &dunce::canonicalize(workspace).map_err(|error| failed("read", workspace, &error))?;
@@ -58,12 +61,14 @@ fn update(
     is_origin: bool,
     request: &Request,
 ) -> Result<String, String> {
-    let class = history::fetch(address, &checkout::read(&workspace.join(record::NAME))?)?;
+    let own_record = checkout::read(&workspace.join(record::NAME))?;
+    let class = history::fetch(address, &own_record, Repository::of(workspace).as_ref())?;
     // A shell completes the name of a lab with a slash.
     let taken = request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\']).to_owned());
     let taken = &BTreeSet::from_iter(taken);
-    check_class(record, &class, taken, request.force)?;
+    check_class(record, &class, request.force)?;
     let comparison = &Comparison::new(workspace, record, &class)?;
+    check_taken(comparison, taken, request.force)?;
     let kept = &(&comparison.begun_labs() - taken);
     let mut plan = Planner { comparison, policy: &policy::FROM_CLASS, kept, taken }.plan()?;
 
@@ -71,13 +76,14 @@ fn update(
     if !is_origin {
         address.remember(workspace)?;
     }
+    comparison.remember_taken(taken)?;
     let summary = match changes::save_and_apply(workspace, &mut plan.changes)? {
         Some(summary) => summary,
         None if is_origin => "Your `origin` has nothing new.".to_owned(),
         None => "Up to date.".to_owned(),
     };
     let command = if is_origin { "scripts/lab update ADDRESS" } else { "scripts/lab update" };
-    let text = describe_notes(&plan, &class.record, command) + &summary;
+    let text = describe_notes(&plan, comparison, command) + &summary;
     Ok(printing::wrap(&text, printing::columns()))
 }
 
@@ -86,29 +92,7 @@ warning: this address is your `origin`, so it may be your own copy, and the upda
 remember it. Your own copy never gets the class's updates. If it is the class's repository, run \
 `git remote remove origin`: then the next `scripts/lab update ADDRESS` remembers it.";
 
-/// A file with conflict markers would count as edited, and stay.
-fn check_conflicts(workspace: &Path) -> Result<(), String> {
-    // The workspace may be a subfolder of the student's repository.
-    let full = dunce::canonicalize(workspace).unwrap_or_default();
-    let Some(repository) = full.ancestors().find(|folder| folder.join(".git").exists()) else {
-        return Ok(());
-    };
-    let unmerged = git::run(repository, ["ls-files".as_ref(), "--unmerged".as_ref(), &*full], "")
-        .map_err(|error| format!("cannot ask Git for unresolved conflicts: {error}"))?;
-    match String::from_utf8_lossy(&unmerged).lines().find_map(|line| line.split_once('\t')) {
-        Some((_, file)) => Err(format!(
-            "{file} has an unresolved conflict: first resolve those that `git status` lists"
-        )),
-        None => Ok(()),
-    }
-}
-
-fn check_class(
-    own: &Record,
-    class: &Source,
-    take: &BTreeSet<String>,
-    force: bool,
-) -> Result<(), String> {
+fn check_class(own: &Record, class: &Source, force: bool) -> Result<(), String> {
     if class.record.year != own.year {
         return Err(format!(
             "this repository has the labs of {}, but your workspace has those of {}",
@@ -123,11 +107,22 @@ fn check_class(
                 .to_owned(),
         );
     }
-    let labs = class.record.lab_folders();
-    for lab in take {
-        if !labs.contains(lab) {
+    missing_files::refuse(class)
+}
+
+fn check_taken(
+    comparison: &Comparison<'_>,
+    taken: &BTreeSet<String>,
+    force: bool,
+) -> Result<(), String> {
+    let Comparison { labs, source: class, .. } = comparison;
+    for lab in taken {
+        // Nothing says whether an instructor's own lab has its solution yet.
+        let lacks_solution =
+            class.record.lab_folders().contains(lab) && !class.record.is_solved(lab);
+        if !labs.contains(lab) || !class.latest.keys().any(|path| path.starts_with(lab)) {
             return Err(format!("the class has no lab `{lab}`: choose from {}", list(labs)));
-        } else if !class.record.is_solved(lab) && !force {
+        } else if lacks_solution && !force {
             return Err(format!(
                 "the class has not released a solution of {lab}: to replace your code with the \
                  skeleton, add --force"
@@ -138,18 +133,24 @@ fn check_class(
 }
 
 /// `command` is how the student can run the next update.
-fn describe_notes(plan: &Plan, class: &Record, command: &str) -> String {
+fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> String {
+    let class = &comparison.source.record;
     let mut text = String::new();
     for (note, paths) in &plan.notes {
         let files = list(paths);
+        if let Note::LabKept(lab) = note
+            && comparison.begun_elsewhere.contains(lab)
+        {
+            text += &format!("{lab}: a stash or another branch has your work.\n");
+        }
         text += &match note {
             Note::LabTaken(lab) if class.is_solved(lab) => {
                 format!("{lab}: now has the class's solution.\n")
             }
             Note::LabTaken(lab) => format!("{lab}: took the class's version of {files}\n"),
             Note::LabKept(lab) if class.is_solved(lab) => format!(
-                "{lab}: kept your code. To replace it with the class's solution, commit it and run\n  \
-                 {command} --take {lab}\n"
+                "{lab}: kept your code. To replace it with the class's solution, first run \
+                 {COMMIT_COMMANDS}, and then\n  {command} --take {lab}\n"
             ),
             Note::LabKept(lab) => {
                 format!("{lab}: kept your code. The class has changed {files}\n")
@@ -157,6 +158,7 @@ fn describe_notes(plan: &Plan, class: &Record, command: &str) -> String {
             Note::LinesAdded => format!("Added the class's missing lines to {files}\n"),
             Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),
             Note::EditsReplaced => format!("Replaced your edits of provided files: {files}\n"),
+            Note::Restored => format!("Restored the missing {files}\n"),
             Note::SettingsReplaced => {
                 format!("{files}: replaced your edits, except for new members and dependencies.\n")
             }

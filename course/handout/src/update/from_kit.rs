@@ -53,9 +53,10 @@ pub(crate) fn run(kit: &Path, folder: &Path, request: &Request<'_>) -> Result<St
     let mut plan = Planner { comparison, policy: &policy::FROM_KIT, kept, taken }.plan()?;
     plan.changes.extend(record_change(comparison, &plan, kept)?);
     let own_packages = own_packages::find(folder, &own_packages::given(&record, &items));
+    comparison.remember_taken(taken)?;
     let summary = changes::save_and_apply(folder, &mut plan.changes)?;
 
-    text += &describe(&record, &plan, summary, &own_packages);
+    text += &describe(comparison, &plan, summary, &own_packages);
     Ok(text + &feature_notes + &legacy::notes::format(folder, &record, &items))
 }
 
@@ -114,8 +115,13 @@ fn record_change(
     Ok((!is_current).then(|| Change { path: item.path.clone(), old, new: Some(item) }))
 }
 
-/// Describes an update. `record` is the one from before it.
-fn describe(record: &Record, plan: &Plan, summary: Option<String>, packages: &[String]) -> String {
+fn describe(
+    comparison: &Comparison<'_>,
+    plan: &Plan,
+    summary: Option<String>,
+    packages: &[String],
+) -> String {
+    let record = comparison.record;
     let noted = |note| plan.notes.get(&note).cloned().unwrap_or_default();
     let completed = noted(Note::LinesAdded);
     let mut text = "The tests and tools are up to date. Your own files are unchanged".to_owned();
@@ -125,6 +131,7 @@ fn describe(record: &Record, plan: &Plan, summary: Option<String>, packages: &[S
     text += ".\n";
     text.extend(summary.map(|summary| summary + "\n"));
 
+    let restored = noted(Note::Restored);
     let mut written = Vec::new();
     let mut removed = Vec::new();
     for Change { path, new, .. } in &plan.changes {
@@ -132,6 +139,7 @@ fn describe(record: &Record, plan: &Plan, summary: Option<String>, packages: &[S
             removed.push(path.clone());
         } else if new.as_ref().is_some_and(|item| item.is_students)
             && !completed.contains(path)
+            && !restored.contains(path)
             && path != Path::new(LOCK)
         {
             written.push(path.clone());
@@ -146,9 +154,14 @@ fn describe(record: &Record, plan: &Plan, summary: Option<String>, packages: &[S
             "Replaced, because they differ from the kit's only in whitespace",
             noted(Note::EditsReplaced),
         ),
+        ("Restored", restored),
         ("New from the kit", written),
         ("Removed, because the kit no longer has them", removed),
         ("In a begun lab, so they did not get the changes of their skeletons", outdated),
+        (
+            "Begun in a stash or on another branch",
+            comparison.begun_elsewhere.iter().map(PathBuf::from).collect(),
+        ),
         (
             "Your packages, listed in Cargo.toml for `cargo test`",
             packages.iter().map(PathBuf::from).collect(),

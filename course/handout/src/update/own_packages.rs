@@ -15,6 +15,9 @@ use crate::workspace::record::Record;
 
 const MEMBER_LISTS: [&str; 2] = ["members", "default-members"];
 
+/// A member may be a pattern, such as `crates/*`.
+const PATTERN_SIGNS: [char; 3] = ['*', '?', '['];
+
 /// Returns the folders of the student's packages: the further members in the top `Cargo.toml`, and
 /// the path dependencies, which Cargo makes members too.
 pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
@@ -25,9 +28,8 @@ pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
     }
     let mut found = BTreeSet::new();
     while let Some(package) = pending.pop() {
-        // A member may be a pattern, such as `crates/*`.
         let exists =
-            package.contains(['*', '?', '[']) || folder.join(&package).join("Cargo.toml").is_file();
+            package.contains(PATTERN_SIGNS) || folder.join(&package).join("Cargo.toml").is_file();
         if !exists || !found.insert(package.clone()) {
             continue;
         }
@@ -38,6 +40,15 @@ pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
         }
     }
     found.difference(given).cloned().collect()
+}
+
+/// Returns the folders that a top `Cargo.toml` lists as members, except patterns.
+pub(crate) fn members(item: &Item) -> Vec<PathBuf> {
+    let mut root = String::from_utf8_lossy(&item.contents).parse().unwrap_or_default();
+    let Some(members) = member_list(&mut root, "members") else { return Vec::new() };
+    let names =
+        members.iter().filter_map(|it| it.as_str()).filter(|it| !it.contains(PATTERN_SIGNS));
+    names.filter_map(|name| resolve(Path::new(""), "", name)).map(PathBuf::from).collect()
 }
 
 /// Returns a top `Cargo.toml` with these further members.

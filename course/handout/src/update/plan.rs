@@ -38,6 +38,8 @@ pub(super) enum Note {
     EditsKept,
     /// A provided file loses its edits.
     EditsReplaced,
+    /// A deleted file comes back, because it is provided or the build needs it.
+    Restored,
     /// The top manifest loses edits other than members and dependencies.
     SettingsReplaced,
 }
@@ -81,6 +83,13 @@ impl Planner<'_> {
         let new_labs = &source.record.lab_folders() - &record.lab_folders();
         if let Some(lab) = self.kept.intersection(&new_labs).next() {
             return Err((self.policy.in_the_way)(&list([lab])));
+        }
+        for path in
+            source.record.kit_files().filter(|path| self.comparison.files.contains_key(*path))
+        {
+            if let Some(moved) = self.moved_module(path) {
+                return Err((self.policy.in_the_way)(&list([moved])));
+            }
         }
         for path in edited.iter().filter(|path| !record.has_kit_file(path)) {
             let is_protected = self.comparison.is_provided(path)
@@ -149,7 +158,16 @@ impl Planner<'_> {
     fn stays_missing(&self, path: &Path) -> bool {
         let is_module = item::is_student_test(path) && path.extension() == Some("rs".as_ref());
         let is_needed = is_module || path == Path::new(CARGO_CONFIG) || path == Path::new(LOCK);
-        !is_needed && self.comparison.is_deleted(path)
+        !is_needed && self.comparison.is_deleted(path) || self.moved_module(path).is_some()
+    }
+
+    /// Returns `a/mod.rs` for a missing `a.rs`, if the student has it. Rust rejects the two together.
+    fn moved_module(&self, path: &Path) -> Option<PathBuf> {
+        let Comparison { workspace, files, source, .. } = self.comparison;
+        let moved = path.with_extension("").join("mod.rs");
+        let is_missing = files[path].is_none() && source.latest.contains_key(path);
+        let is_own = || !files.contains_key(&moved) && workspace.join(&moved).is_file();
+        (is_missing && path.extension() == Some("rs".as_ref()) && is_own()).then_some(moved)
     }
 
     fn plan_file(&self, path: &Path, old: Option<&[u8]>, plan: &mut Plan) -> Result<(), String> {
@@ -195,6 +213,8 @@ impl Planner<'_> {
                     add_note(Note::LabTaken(lab));
                 } else if edited.contains(path) && self.comparison.is_provided(path) {
                     add_note(Note::EditsReplaced);
+                } else if self.comparison.is_deleted(path) {
+                    add_note(Note::Restored);
                 }
                 latest.cloned()
             }

@@ -1,5 +1,6 @@
 //! Tests `handout --update --from`, whose code `scripts/lab update` shares.
 
+mod arrangements;
 mod bad_input;
 mod fixture;
 
@@ -39,9 +40,12 @@ fn unedited_and_missing_files_follow_the_class() {
 
 #[test]
 fn any_edit_of_its_code_keeps_a_whole_lab() {
-    for edited in ["raft/src/lib.rs", "raft/src/log/mod.rs", "raft/Cargo.toml"] {
+    for edited in ["raft/src/lib.rs", "raft/src/log/mod.rs", "raft/Cargo.toml", "a deletion"] {
         let (_top, class, student) = class_and_student();
-        student.write(edited, "# mine\n");
+        match edited {
+            "a deletion" => student.remove("raft/src/lib.rs"),
+            _ => student.write(edited, "# mine\n"),
+        }
         student.write("kvraft/src/notes.txt", "is not code");
         let mut expected = student.files("raft/src");
         for name in [RAFT, "raft/src/new.rs", "raft/src/bin/tool.rs", "kvraft/src/server.rs"] {

@@ -202,6 +202,23 @@ fn only_unedited_labs_get_fixes() {
     assert!(!workspace.has("kvraft/src/server.rs"), "the student has removed it");
 }
 
+#[test]
+fn an_added_file_or_a_stash_keeps_a_lab_and_a_restored_file_is_named() {
+    let workspace = Workspace::new("--lab kvraft");
+    workspace.write("kvraft/src/server.rs", "mine");
+    workspace.git("-c user.name=labs -c user.email=l@x stash");
+    workspace.write("raft/src/log.rs", "mine");
+    let skeletons = ["raft/src/lib.rs", "kvraft/src/lib.rs"];
+    skeletons.iter().for_each(|name| make_outdated(&workspace, name));
+    workspace.git("rm rustfmt.toml");
+    let text = workspace.update("");
+    assert_eq!(skeletons.map(|name| workspace.read(name)), ["an older text\n"; 2]);
+    assert!(
+        text.contains("Restored: rustfmt.toml\n") && text.contains("branch: kvraft\n"),
+        "{text}"
+    );
+}
+
 /// The solution of kvraft has `clerk.rs` in place of the skeleton's `client.rs`.
 #[test]
 fn a_solution_with_other_files_than_its_skeleton_gets_fixes() {

@@ -13,20 +13,22 @@ const UPDATE_COMMAND_SOURCE: &str = "scripts/src/lab/update.rs";
 
 /// The students of an older workspace have only its handbook, which describes a `git pull`.
 const CHANGEOVER_NOTE: &str = "
-If a class uses this workspace, commit and push it. Then send your students this
-message, with the address of its repository in place of ADDRESS:
+If a class uses this workspace, run `git add --all`, `git commit` and `git push`.
+Then send your students this message, with the address of its repository
+in place of ADDRESS:
 
     There is a new way to take updates. Do not pull from the class's repository
     with the Git commands in your book/src/updates.md: they can erase your work.
     Save your files, and run these two commands in your workspace's top folder.
     In a team, one member runs them, after pulling everyone's work.
 
-    git clone ADDRESS ../class-copy
-    cargo run -q --manifest-path ../class-copy/Cargo.toml -p handout -- --update . --from ADDRESS
+    git clone ADDRESS target/class-copy
+    cargo run -q --manifest-path target/class-copy/Cargo.toml -p handout -- --update . --from ADDRESS
 
     The second command prints nothing for about a minute. Each lab that you have
-    begun keeps your code. Then commit the changes, and delete ../class-copy.
-    From now on, run `scripts/lab update ADDRESS`: see book/src/updates.md.
+    begun keeps your code. Then run `git add --all` and `git commit`, and delete
+    target/class-copy. From now on, run `scripts/lab update ADDRESS`: see
+    book/src/updates.md.
 ";
 
 /// Returns the notes for an updated workspace. `record` is the one from before the update.

@@ -1,6 +1,6 @@
 //! Checks that bad input gets one error that names its cause, and changes no file.
 
-use super::fixture::{Folder, class_and_student};
+use super::fixture::{Folder, MANIFEST, class_and_student};
 use super::{RAFT, TEST};
 
 #[test]
@@ -129,4 +129,23 @@ fn no_message_or_tracked_file_has_the_token() {
     student.git("add --all");
     assert!(!text.contains("s3cret") && student.read(".lab-update/address").contains("s3cret"));
     assert_eq!(student.try_git("grep --cached s3cret").status.code(), Some(1));
+}
+
+#[test]
+fn a_commit_that_lacks_a_package_or_a_source_is_refused() {
+    for forgotten in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "raft/src/log.rs"] {
+        let (_top, class, student) = class_and_student();
+        class.write("Cargo.toml", &MANIFEST.replace("\"]", "\", \"shardkv\", \"extra/*\"]"));
+        for name in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "raft/src/log.rs"] {
+            class.write(name, "");
+        }
+        class.write("raft/src/lib.rs", "mod log;");
+        class.publish(2023, &[]);
+        class.git(&format!("rm --cached {forgotten}"));
+        class.git("commit --amend --no-edit");
+        let text = student.refuses("../class", &format!("latest commit lacks {forgotten}, "));
+        assert!(text.contains("your instructor") && text.contains("git add --all"), "{text}");
+        class.commit();
+        assert!(student.update("../class").contains("git add --all"));
+    }
 }

@@ -1,0 +1,125 @@
+//! Checks that an update respects how students and instructors have arranged their files.
+
+use std::fs;
+
+use super::fixture::{Folder, class_and_student};
+use super::{RAFT, TEST};
+
+#[test]
+fn work_in_a_stash_or_on_a_branch_keeps_its_lab_until_it_is_taken() {
+    for (file, commands) in [
+        (RAFT, "stash"),
+        ("raft/src/log.rs", "stash --include-untracked"),
+        (RAFT, "switch --create mine,commit --all --message Mine,switch -"),
+    ] {
+        let (_top, class, _) = class_and_student();
+        let student = class.clone_as("clone");
+        student.git("remote remove origin");
+        student.write(file, "mine");
+        commands.split(',').for_each(|command| _ = student.git(command));
+        class.write(RAFT, "solution");
+        class.write("kvraft/src/server.rs", "new");
+        class.publish(2023, &["raft"]);
+        let text = student.update("../class");
+        assert!(text.contains("raft: a stash or another branch has your work."), "{text}");
+        assert_eq!(student.differences(&class), RAFT, "{commands}");
+
+        student.update("../class --take raft");
+        class.write(RAFT, "fixed solution");
+        class.commit();
+        student.update("../class");
+        assert_eq!(student.read(RAFT), "fixed solution");
+    }
+}
+
+#[test]
+fn a_package_of_the_instructor_is_a_lab() {
+    let (_top, class, student) = class_and_student();
+    let sources = ["extra/gossip/src/message.rs", "extra/gossip/src/node.rs"];
+    class.write("extra/gossip/Cargo.toml", "");
+    sources.iter().for_each(|name| class.write(name, "skeleton"));
+    class.commit();
+    student.update("../class");
+    student.write(sources[1], "mine");
+    sources.iter().for_each(|name| class.write(name, "solution"));
+    class.commit();
+    assert!(student.update("../class").contains("extra/gossip: kept your code"));
+    assert_eq!(sources.map(|name| student.read(name)), ["skeleton", "mine"]);
+    student.update("../class --take extra/gossip");
+    assert_eq!(student.differences(&class), "");
+}
+
+#[test]
+fn moved_and_deleted_files_stay_so_unless_they_are_provided() {
+    let (_top, class, _) = class_and_student();
+    class.write("raft/scenarios/mine/example.scenario", "");
+    class.publish(2023, &[]);
+    class.write(".vscode/settings.json", "");
+    class.commit();
+    let student = class.clone_as("clone");
+    let own = ".vscode/settings.json raft/scenarios/mine/example.scenario raft/tests/raft/mine.rs \
+               staff/notes";
+    student.git(&format!("rm {own} .github/ci.yml {TEST}"));
+    student.write("raft/tests/raft/mine/mod.rs", "mine");
+    student.commit();
+    let text = student.update("../class");
+    assert!(
+        text.contains(&format!("Restored the missing .github/ci.yml, {TEST} Updated 2")),
+        "{text}"
+    );
+    assert!(own.split(' ').all(|name| !student.0.join(name).exists()));
+
+    student.remove(TEST);
+    student.write("raft/tests/raft/election/mod.rs", "mine");
+    student.git("remote remove origin");
+    student.refuses("../class", "your raft/tests/raft/election/mod.rs is in the way");
+}
+
+#[test]
+fn a_file_that_the_class_brings_back_or_a_lab_without_files_is_no_deletion() {
+    let (_top, class, student) = class_and_student();
+    class.remove(RAFT);
+    class.commit();
+    student.update("../class");
+    class.write(RAFT, "back");
+    class.commit();
+    fs::remove_dir_all(student.0.join("kvraft")).unwrap();
+    student.update("../class");
+    assert_eq!(student.differences(&class), "");
+}
+
+#[test]
+fn a_pointer_of_git_lfs_is_skipped_with_a_warning() {
+    let (_top, class, student) = class_and_student();
+    class
+        .write("slides.pdf", "version https://git-lfs.github.com/spec/v1\noid sha256:12\nsize 9\n");
+    class.commit();
+    let text = student.update("../class");
+    assert_eq!(text, "warning: an update cannot copy the class's slides.pdf Up to date.");
+}
+
+#[test]
+fn a_file_stays_if_its_name_changes_only_in_case() {
+    let (_top, class, student) = class_and_student();
+    class.git("mv staff/notes staff/Notes");
+    class.commit();
+    // Unless the file system ignores case, second names make it look like one that does.
+    for (name, other) in [(".handout.json", ".HANDOUT.JSON"), ("staff/notes", "staff/Notes")] {
+        if !student.0.join(other).exists() {
+            fs::hard_link(student.0.join(name), student.0.join(other)).unwrap();
+        }
+    }
+    assert_eq!(student.update("../class"), "Up to date.");
+    class.write("staff/Notes", "new");
+    class.commit();
+    student.update("../class");
+    assert_eq!(student.read("staff/Notes"), "new");
+}
+
+#[test]
+fn the_settings_of_the_students_repository_apply_to_the_fetch() {
+    let (_top, Folder(class), student) = class_and_student();
+    student.git("init");
+    student.git(&format!("config url.{}.insteadOf unreachable::labs", class.display()));
+    assert_eq!(student.update("unreachable::labs"), "Up to date.");
+}
