@@ -9,6 +9,9 @@
 //! | 3 | `plan` | what happens to each file; `policy` has the differences between the commands |
 //! | 4 | `changes` | saves files, and then replaces or removes them |
 //!
+//! A file is either *provided*, such as a test, or the student's. The record calls the provided
+//! ones `kit` files.
+//!
 //! An update checks everything before it changes anything. Each write is atomic, and
 //! `.handout.json` is written last, so an interrupted update loses nothing and can be repeated.
 //!

@@ -128,7 +128,7 @@ pub(crate) fn disable_bin_tests(items: &mut [Item]) -> Result<(), String> {
 
 /// Returns a `rustfmt.toml` that disables formatting for the crate with this root.
 pub(crate) fn rustfmt_opt_out(main: &Path) -> Item {
-    let text = "# These files belong to the course, so an update replaces them.\n\
+    let text = "# These files belong to the course. `scripts/lab update` undoes your changes.\n\
                 disable_all_formatting = true\n";
     let path = main.with_file_name("rustfmt.toml");
     Item { path, contents: text.into(), is_students: false, is_program: false }

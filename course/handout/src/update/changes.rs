@@ -91,7 +91,7 @@ pub(super) fn save_and_apply(
         1 => "1 file".to_owned(),
         count => format!("{count} files"),
     };
-    Ok(Some(format!("Updated {files}: now run {COMMIT_COMMANDS}.{saved}")))
+    Ok(Some(format!("Updated {files}: now run {COMMIT_COMMANDS} in the workspace.{saved}")))
 }
 
 /// Copies the files that will change into a new folder, and returns it if there are any.

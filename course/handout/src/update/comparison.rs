@@ -11,12 +11,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use super::repository::Repository;
+use super::repository::{ChangedFile, Repository};
 use super::source::Source;
-use super::{STATE_DIR, changes, commits, own_packages};
+use super::{STATE_DIR, changes, commits, list, own_packages};
 use crate::cargo::settings::EDITOR_SETTINGS;
 use crate::files::{checkout, failed, git};
 use crate::workspace::record::{self, Record};
+
+/// Where Cargo finds a package's code, apart from its tests.
+const CODE_PATHS: [&str; 5] = ["Cargo.toml", "benches", "build.rs", "examples", "src"];
 
 pub(super) struct Comparison<'a> {
     pub(super) workspace: &'a Path,
@@ -30,8 +33,8 @@ pub(super) struct Comparison<'a> {
     pub(super) edited: BTreeSet<PathBuf>,
     /// The files that the student's current branch has ever had.
     committed: BTreeSet<PathBuf>,
-    /// The labs with work in a stash or on another branch, except those that were taken since.
-    pub(super) begun_elsewhere: BTreeSet<String>,
+    /// For each lab, one line for each edit in a stash or on another branch.
+    other_work: BTreeMap<String, BTreeSet<String>>,
 }
 
 impl<'a> Comparison<'a> {
@@ -54,9 +57,12 @@ impl<'a> Comparison<'a> {
             paths.extend(record.kit_files().chain(record.skeletons()).cloned());
         }
         for lab in &labs {
-            find_sources(workspace, &Path::new(lab).join("src"), &mut paths)?;
+            for name in CODE_PATHS {
+                find_sources(workspace, &Path::new(lab).join(name), &mut paths)?;
+            }
         }
         paths.retain(|path| commits::is_workspace_file(path) && path != Path::new(EDITOR_SETTINGS));
+        paths.retain(|path| !source.skipped.contains(path));
         let aliases = remove_aliases(workspace, source, &mut paths);
         let mut files = BTreeMap::new();
         let mut edited = BTreeSet::new();
@@ -79,41 +85,54 @@ impl<'a> Comparison<'a> {
             files,
             edited,
             committed: BTreeSet::new(),
-            begun_elsewhere: BTreeSet::new(),
+            other_work: BTreeMap::new(),
         };
-        if let Some(repository) = Repository::of(workspace) {
-            this.read_repository(&repository)
-                .map_err(|error| format!("cannot ask Git for your other work: {error}"))?;
+        if let Some(repository) = Repository::of(workspace)
+            && let Err(error) = this.read_repository(&repository)
+        {
+            printing::error_line!("warning: cannot look at your stashes and branches: {error}");
         }
         Ok(this)
     }
 
     fn read_repository(&mut self, repository: &Repository) -> Result<(), String> {
         self.committed = repository.committed_files()?;
-        for (path, contents) in repository.other_work(|path| self.lab_begun_by(path).is_some())? {
-            let lab = self.lab_begun_by(&path).expect("the filter has checked this").to_owned();
-            if self.begun_elsewhere.contains(&lab) || self.taken_marker(&lab).exists() {
-                continue;
-            }
+        let work = repository.other_work(|path| self.lab_begun_by(path).is_some())?;
+        for ChangedFile { path, blob, contents } in work {
             let is_edit = match (contents, self.record.hash_of(&path)) {
                 (None, _) => self.was_handed_over(&path),
                 (Some(own), _) if self.source.has_handed_out(&path, &own) => false,
                 (Some(own), Some(hash)) => !git::has_hash(self.workspace, &own, hash)?,
                 (Some(_), None) => true,
             };
-            if is_edit {
-                self.begun_elsewhere.insert(lab);
+            if let Some(lab) = self.lab_begun_by(&path).filter(|_| is_edit).map(str::to_owned) {
+                let line = format!("{} {blob}", list([path]));
+                self.other_work.entry(lab).or_default().insert(line);
             }
         }
         Ok(())
     }
 
-    /// Remembers that the user has replaced these labs, although a stash or a branch has work on
-    /// them. That work then no longer keeps the fixes of the solution away.
+    /// Returns the labs with work in a stash or on another branch, apart from the work that was
+    /// there when the user took the lab.
+    pub(super) fn begun_elsewhere(&self) -> BTreeSet<String> {
+        let mut labs = BTreeSet::new();
+        for (lab, edits) in &self.other_work {
+            let dismissed = fs::read_to_string(self.taken_marker(lab)).unwrap_or_default();
+            if edits.iter().any(|edit| dismissed.lines().all(|line| line != edit)) {
+                labs.insert(lab.clone());
+            }
+        }
+        labs
+    }
+
+    /// Remembers that the user replaces these labs, although a stash or a branch has work on them.
+    /// That work then does not keep the fixes of the solution away.
     pub(super) fn remember_taken(&self, labs: &BTreeSet<String>) -> Result<(), String> {
-        for lab in labs.intersection(&self.begun_elsewhere) {
+        for (lab, edits) in self.other_work.iter().filter(|(lab, _)| labs.contains(*lab)) {
+            let lines = String::from_iter(edits.iter().map(|edit| format!("{edit}\n")));
             changes::create_state_dir(self.workspace)?;
-            checkout::write(&self.taken_marker(lab), b"", false)?;
+            checkout::write(&self.taken_marker(lab), lines.as_bytes(), false)?;
         }
         Ok(())
     }
@@ -126,7 +145,7 @@ impl<'a> Comparison<'a> {
     pub(super) fn lab_of(&self, path: &Path) -> Option<&str> {
         let lab = self.labs.iter().rfind(|lab| path.starts_with(lab))?;
         let inside = path.strip_prefix(lab).ok()?;
-        let is_code = inside == Path::new("Cargo.toml") || inside.starts_with("src");
+        let is_code = CODE_PATHS.iter().any(|name| inside.starts_with(name));
         (is_code && !self.is_provided(path)).then_some(lab)
     }
 
@@ -147,28 +166,38 @@ impl<'a> Comparison<'a> {
         self.files.get(path).is_some_and(Option::is_none) && self.was_handed_over(path)
     }
 
+    /// Returns whether a file belongs to a lab of which no code is left. Such a lab must come back
+    /// whole, because the top manifest lists it.
+    pub(super) fn is_in_absent_lab(&self, path: &Path) -> bool {
+        let Some(lab) = self.labs.iter().rfind(|lab| path.starts_with(lab)) else { return false };
+        let mut present = self.files.iter().filter(|(_, contents)| contents.is_some());
+        !present.any(|(file, _)| file.starts_with(lab) && self.lab_begun_by(file) == Some(lab))
+    }
+
     /// Returns whether the student has got a file, and no update can have removed it since.
     fn was_handed_over(&self, path: &Path) -> bool {
-        // No record lists the instructor's own files.
-        let was_there = self.record.hash_of(path).is_some()
-            || self.source.record.hash_of(path).is_none() && self.committed.contains(path);
+        let is_committed = self.committed.contains(path);
+        let was_there = if self.record.hash_of(path).is_none() {
+            // No record lists the instructor's own files.
+            is_committed && self.source.record.hash_of(path).is_none()
+        } else if let Some(lab) = self.lab_of(path) {
+            // A class's record also lists the solution's files that a begun lab has not got.
+            is_committed || !self.committed.contains(&Path::new(lab).join("Cargo.toml"))
+        } else {
+            true
+        };
         was_there && self.source.latest.contains_key(path) && !self.source.removed.contains(path)
     }
 
     pub(super) fn begun_labs(&self) -> BTreeSet<String> {
-        let mut present = BTreeSet::new();
-        let mut begun = BTreeSet::new();
-        for (path, contents) in &self.files {
-            let Some(lab) = self.lab_begun_by(path) else { continue };
-            if contents.is_some() {
-                present.insert(lab.to_owned());
-            }
+        let mut begun = self.begun_elsewhere();
+        for path in self.files.keys() {
             if self.edited.contains(path) || self.is_deleted(path) {
-                begun.insert(lab.to_owned());
+                begun.extend(self.lab_begun_by(path).map(str::to_owned));
             }
         }
-        // Without any of its files, a lab must come back, because the top manifest lists it.
-        &(&begun | &self.begun_elsewhere) & &present
+        begun.retain(|lab| !self.is_in_absent_lab(lab.as_ref()));
+        begun
     }
 }
 
@@ -191,26 +220,23 @@ fn remove_aliases(
     aliases
 }
 
-/// Adds the Rust files in a folder and below it, except hidden ones, which editors leave behind.
+/// Adds the Rust files at a path and below it, except hidden ones, which editors leave behind.
 fn find_sources(
     workspace: &Path,
-    folder: &Path,
+    path: &Path,
     paths: &mut BTreeSet<PathBuf>,
 ) -> Result<(), String> {
-    let full = workspace.join(folder);
-    if !full.is_dir() {
-        return Ok(());
-    }
-    let unreadable = |error| failed("read", &full, &error);
-    for entry in fs::read_dir(&full).map_err(unreadable)? {
-        let entry = entry.map_err(unreadable)?;
-        let path = folder.join(entry.file_name());
-        if entry.file_name().as_encoded_bytes().starts_with(b".") {
-            continue;
-        } else if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
-            find_sources(workspace, &path, paths)?;
-        } else if path.extension() == Some("rs".as_ref()) {
-            paths.insert(path);
+    let full = workspace.join(path);
+    if full.is_file() && path.extension() == Some("rs".as_ref()) {
+        paths.insert(path.to_owned());
+    } else if full.is_dir() {
+        let unreadable = |error| failed("read", &full, &error);
+        for entry in fs::read_dir(&full).map_err(unreadable)? {
+            let entry = entry.map_err(unreadable)?;
+            let is_linked_folder = entry.path().is_symlink() && entry.path().is_dir();
+            if !is_linked_folder && !entry.file_name().as_encoded_bytes().starts_with(b".") {
+                find_sources(workspace, &path.join(entry.file_name()), paths)?;
+            }
         }
     }
     Ok(())

@@ -139,7 +139,7 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
     for (note, paths) in &plan.notes {
         let files = list(paths);
         if let Note::LabKept(lab) = note
-            && comparison.begun_elsewhere.contains(lab)
+            && comparison.begun_elsewhere().contains(lab)
         {
             text += &format!("{lab}: a stash or another branch has your work.\n");
         }
@@ -158,6 +158,9 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
             Note::LinesAdded => format!("Added the class's missing lines to {files}\n"),
             Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),
             Note::EditsReplaced => format!("Replaced your edits of provided files: {files}\n"),
+            Note::StaysMissing => {
+                format!("Left out, because you have moved or deleted it: {files}\n")
+            }
             Note::Restored => format!("Restored the missing {files}\n"),
             Note::SettingsReplaced => {
                 format!("{files}: replaced your edits, except for new members and dependencies.\n")

@@ -51,8 +51,12 @@ pub(crate) fn run(kit: &Path, folder: &Path, request: &Request<'_>) -> Result<St
     let kept = &comparison.begun_labs() | &legacy::labstd::old_solutions(&record, &source);
     let kept = &(&kept - taken);
     let mut plan = Planner { comparison, policy: &policy::FROM_KIT, kept, taken }.plan()?;
-    plan.changes.extend(record_change(comparison, &plan, kept)?);
     let own_packages = own_packages::find(folder, &own_packages::given(&record, &items));
+    if !own_packages.is_empty() {
+        // The kit's lock file lacks these packages. Cargo adds the kit's new crates to the user's.
+        plan.changes.retain(|change| change.path != Path::new(LOCK) || change.old.is_none());
+    }
+    plan.changes.extend(record_change(comparison, &plan, kept)?);
     comparison.remember_taken(taken)?;
     let summary = changes::save_and_apply(folder, &mut plan.changes)?;
 
@@ -156,11 +160,11 @@ fn describe(
         ),
         ("Restored", restored),
         ("New from the kit", written),
-        ("Removed, because the kit no longer has them", removed),
+        ("Removed", removed),
         ("In a begun lab, so they did not get the changes of their skeletons", outdated),
         (
             "Begun in a stash or on another branch",
-            comparison.begun_elsewhere.iter().map(PathBuf::from).collect(),
+            comparison.begun_elsewhere().iter().map(PathBuf::from).collect(),
         ),
         (
             "Your packages, listed in Cargo.toml for `cargo test`",

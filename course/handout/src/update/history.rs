@@ -49,8 +49,10 @@ pub(super) fn fetch(
 fn read(clone: &Path, own_record: &[u8]) -> Result<Source, String> {
     let (all, removed) = commits::versions_of_head(clone)?;
     let blobs = commits::read_blobs(clone, &all)?;
+    let mut skipped = BTreeSet::new();
     // An empty repository has no HEAD.
-    let latest = if all.is_empty() { BTreeMap::new() } else { latest_files(clone, &blobs)? };
+    let latest =
+        if all.is_empty() { BTreeMap::new() } else { latest_files(clone, &blobs, &mut skipped)? };
     for name in [record::NAME, ROOT_MANIFEST] {
         if !latest.contains_key(Path::new(name)) {
             return Err(format!(
@@ -72,17 +74,15 @@ fn read(clone: &Path, own_record: &[u8]) -> Result<Source, String> {
     }
     let mut versions: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for Version { path, blob, .. } in all {
-        // The student's clone may have the file or its pointer, and the update leaves both alone.
-        if !blobs[&blob].starts_with(LFS_POINTER) {
-            versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
-        }
+        versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
     }
-    Ok(Source { record, latest, versions, removed, changed })
+    Ok(Source { record, latest, versions, skipped, removed, changed })
 }
 
 fn latest_files(
     clone: &Path,
     blobs: &BTreeMap<String, Vec<u8>>,
+    skipped: &mut BTreeSet<PathBuf>,
 ) -> Result<BTreeMap<PathBuf, Item>, String> {
     let mut files = BTreeMap::new();
     for row in run(clone, &["ls-tree", "-r", "-z", "HEAD"], "")?.split(|&byte| byte == 0) {
@@ -97,6 +97,7 @@ fn latest_files(
         let Some(contents) = contents.cloned() else {
             let name = printing::escaped_name(&path);
             printing::error_line!("warning: an update cannot copy the class's {name}");
+            skipped.insert(path);
             continue;
         };
         // An upload from a browser loses the permissions.

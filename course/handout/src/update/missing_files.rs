@@ -6,13 +6,17 @@ use std::path::{Path, PathBuf};
 
 use super::source::Source;
 use super::{list, own_packages};
-use crate::files::originals::ROOT_MANIFEST;
 
 /// Returns an error if the update would break the build, and with it `scripts/lab update` itself.
 pub(super) fn refuse(class: &Source) -> Result<(), String> {
     let is_rust = |path: &&PathBuf| path.extension() == Some("rs".as_ref());
-    let members = own_packages::members(&class.latest[Path::new(ROOT_MANIFEST)]);
-    let mut missing = BTreeSet::from_iter(members.iter().map(|it| it.join("Cargo.toml")));
+    let mut missing = BTreeSet::new();
+    for package in own_packages::listed(&class.latest).iter().map(Path::new) {
+        missing.insert(package.join("Cargo.toml"));
+        if !class.latest.keys().filter(is_rust).any(|path| path.starts_with(package)) {
+            missing.insert(package.join("src"));
+        }
+    }
     missing.extend(class.record.kit_files().filter(is_rust).cloned());
     missing.retain(|path| !class.latest.contains_key(path));
     // The record also lists the files of a skeleton that a solution has replaced.

@@ -4,7 +4,7 @@
 //! An update adds the student's to that list. The record has the hash of the file without them, so
 //! the student may add and remove members too, as `cargo new` does.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
 
 use toml_edit::{Array, DocumentMut};
@@ -42,13 +42,27 @@ pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
     found.difference(given).cloned().collect()
 }
 
-/// Returns the folders that a top `Cargo.toml` lists as members, except patterns.
-pub(crate) fn members(item: &Item) -> Vec<PathBuf> {
-    let mut root = String::from_utf8_lossy(&item.contents).parse().unwrap_or_default();
-    let Some(members) = member_list(&mut root, "members") else { return Vec::new() };
-    let names =
-        members.iter().filter_map(|it| it.as_str()).filter(|it| !it.contains(PATTERN_SIGNS));
-    names.filter_map(|name| resolve(Path::new(""), "", name)).map(PathBuf::from).collect()
+/// Returns the folders of the packages that Cargo would load from these files: the members, except
+/// patterns, and their path dependencies.
+pub(crate) fn listed(files: &BTreeMap<PathBuf, Item>) -> BTreeSet<String> {
+    let manifest_of = |package: &str| -> DocumentMut {
+        let Some(item) = files.get(&Path::new(package).join("Cargo.toml")) else {
+            return DocumentMut::new();
+        };
+        String::from_utf8_lossy(&item.contents).parse().unwrap_or_default()
+    };
+    let mut packages = BTreeSet::new();
+    for member in member_list(&mut manifest_of(""), "members").into_iter().flat_map(|it| it.iter())
+    {
+        let name = member.as_str().filter(|name| !name.contains(PATTERN_SIGNS));
+        let Some(package) = name.and_then(|name| resolve("".as_ref(), "", name)) else { continue };
+        for (_, source) in manifest::dependencies(&manifest_of(&package)) {
+            let path = source.get("path").and_then(|path| path.as_str());
+            packages.extend(path.and_then(|path| resolve("".as_ref(), &package, path)));
+        }
+        packages.insert(package);
+    }
+    packages
 }
 
 /// Returns a top `Cargo.toml` with these further members.

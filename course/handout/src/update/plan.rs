@@ -38,6 +38,8 @@ pub(super) enum Note {
     EditsKept,
     /// A provided file loses its edits.
     EditsReplaced,
+    /// A deleted file stays deleted, although the source's has changed.
+    StaysMissing,
     /// A deleted file comes back, because it is provided or the build needs it.
     Restored,
     /// The top manifest loses edits other than members and dependencies.
@@ -158,7 +160,9 @@ impl Planner<'_> {
     fn stays_missing(&self, path: &Path) -> bool {
         let is_module = item::is_student_test(path) && path.extension() == Some("rs".as_ref());
         let is_needed = is_module || path == Path::new(CARGO_CONFIG) || path == Path::new(LOCK);
-        !is_needed && self.comparison.is_deleted(path) || self.moved_module(path).is_some()
+        let is_deleted =
+            self.comparison.is_deleted(path) && !self.comparison.is_in_absent_lab(path);
+        is_deleted && !is_needed || self.moved_module(path).is_some()
     }
 
     /// Returns `a/mod.rs` for a missing `a.rs`, if the student has it. Rust rejects the two together.
@@ -181,7 +185,7 @@ impl Planner<'_> {
                     match lab.filter(|lab| self.kept.contains(lab)) {
                         Some(lab) => add_note(Note::LabKept(lab)),
                         None if old.is_some() => add_note(Note::EditsKept),
-                        None => {}
+                        None => add_note(Note::StaysMissing),
                     }
                 }
                 return Ok(());

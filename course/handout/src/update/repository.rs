@@ -3,15 +3,21 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::commits::{self, run};
+use super::commits::{self, Version, run};
 use crate::files::git;
 
 /// How the names of the settings begin that Git needs to reach a server.
 const CONNECTION_SETTINGS: [&str; 7] =
     ["core.askpass", "core.sshcommand", "credential.", "http.", "protocol.", "ssh.", "url."];
 
-/// A path in the workspace with its contents, or `None` if a commit has removed the file.
-type ChangedFile = (PathBuf, Option<Vec<u8>>);
+/// A file as a commit has left it.
+pub(super) struct ChangedFile {
+    /// The path in the workspace.
+    pub(super) path: PathBuf,
+    /// Git's name of the contents, or an empty text if the commit has removed the file.
+    pub(super) blob: String,
+    pub(super) contents: Option<Vec<u8>>,
+}
 
 pub(super) struct Repository {
     pub(super) top: PathBuf,
@@ -92,11 +98,12 @@ impl Repository {
         versions.retain(|version| wanted(&version.path).is_some());
         let blobs = commits::read_blobs(&self.top, &versions)?;
         let mut work = Vec::new();
-        for version in versions {
-            work.extend(wanted(&version.path).map(|it| (it, Some(blobs[&version.blob].clone()))));
+        for Version { path, blob, .. } in versions {
+            let contents = Some(blobs[&blob].clone());
+            work.extend(wanted(&path).map(|path| ChangedFile { path, blob, contents }));
         }
-        for path in removed {
-            work.extend(wanted(&path).map(|path| (path, None)));
+        for path in removed.iter().filter_map(|path| wanted(path)) {
+            work.push(ChangedFile { path, blob: String::new(), contents: None });
         }
         Ok(work)
     }

@@ -17,6 +17,8 @@ pub(super) struct Source {
     pub(super) latest: BTreeMap<PathBuf, Item>,
     /// All known contents of each file, with LF line endings. The kit knows only the latest.
     pub(super) versions: BTreeMap<PathBuf, Vec<Vec<u8>>>,
+    /// The class's files that an update cannot copy. It leaves the student's versions alone.
+    pub(super) skipped: BTreeSet<PathBuf>,
     /// The files that the class has ever removed. An update may have removed the student's too.
     pub(super) removed: BTreeSet<PathBuf>,
     /// The files that have changed since the class first had the student's record, or `None` if it
@@ -42,7 +44,14 @@ impl Source {
         for (path, item) in &latest {
             versions.insert(path.clone(), vec![checkout::with_lf(&item.contents)]);
         }
-        Ok(Source { record, latest, versions, removed: BTreeSet::new(), changed: None })
+        Ok(Source {
+            record,
+            latest,
+            versions,
+            skipped: BTreeSet::new(),
+            removed: BTreeSet::new(),
+            changed: None,
+        })
     }
 
     /// Returns whether a file has ever had these contents, apart from its line endings.

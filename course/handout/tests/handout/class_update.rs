@@ -40,7 +40,9 @@ fn unedited_and_missing_files_follow_the_class() {
 
 #[test]
 fn any_edit_of_its_code_keeps_a_whole_lab() {
-    for edited in ["raft/src/lib.rs", "raft/src/log/mod.rs", "raft/Cargo.toml", "a deletion"] {
+    for edited in
+        ["raft/src/lib.rs", "raft/src/log/mod.rs", "raft/Cargo.toml", "raft/build.rs", "a deletion"]
+    {
         let (_top, class, student) = class_and_student();
         match edited {
             "a deletion" => student.remove("raft/src/lib.rs"),

@@ -29,7 +29,29 @@ fn work_in_a_stash_or_on_a_branch_keeps_its_lab_until_it_is_taken() {
         class.commit();
         student.update("../class");
         assert_eq!(student.read(RAFT), "fixed solution");
+
+        student.commit();
+        student.write(RAFT, "later work");
+        student.git("stash");
+        class.write(RAFT, "fixed again");
+        class.commit();
+        assert!(student.update("../class").contains("a stash or another branch"));
     }
+}
+
+#[test]
+fn a_lab_gets_its_solution_when_the_stash_is_dropped() {
+    let (_top, class, _) = class_and_student();
+    let student = class.clone_as("clone");
+    student.write(RAFT, "mine");
+    student.git("stash");
+    class.write("raft/src/log.rs", "only the solution has this file");
+    class.publish(2023, &["raft"]);
+    student.update("../class");
+    assert_eq!(student.differences(&class), "raft/src/log.rs");
+    student.git("stash drop");
+    student.update("../class");
+    assert_eq!(student.differences(&class), "");
 }
 
 #[test]
@@ -91,11 +113,13 @@ fn a_file_that_the_class_brings_back_or_a_lab_without_files_is_no_deletion() {
 #[test]
 fn a_pointer_of_git_lfs_is_skipped_with_a_warning() {
     let (_top, class, student) = class_and_student();
-    class
-        .write("slides.pdf", "version https://git-lfs.github.com/spec/v1\noid sha256:12\nsize 9\n");
+    class.write(
+        "staff/notes",
+        "version https://git-lfs.github.com/spec/v1\noid sha256:12\nsize 9\n",
+    );
     class.commit();
     let text = student.update("../class");
-    assert_eq!(text, "warning: an update cannot copy the class's slides.pdf Up to date.");
+    assert_eq!(text, "warning: an update cannot copy the class's staff/notes Up to date.");
 }
 
 #[test]

@@ -133,15 +133,21 @@ fn no_message_or_tracked_file_has_the_token() {
 
 #[test]
 fn a_commit_that_lacks_a_package_or_a_source_is_refused() {
-    for forgotten in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "raft/src/log.rs"] {
+    let packages = ["shardkv/Cargo.toml", "shardkv/src", "util/Cargo.toml"];
+    for forgotten in packages.into_iter().chain(["raft/tests/raft/new.rs", "raft/src/log.rs"]) {
         let (_top, class, student) = class_and_student();
         class.write("Cargo.toml", &MANIFEST.replace("\"]", "\", \"shardkv\", \"extra/*\"]"));
         for name in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "raft/src/log.rs"] {
             class.write(name, "");
         }
         class.write("raft/src/lib.rs", "mod log;");
+        class.write("raft/Cargo.toml", "[dependencies]\nutil = { path = '../util' }\n");
         class.publish(2023, &[]);
-        class.git(&format!("rm --cached {forgotten}"));
+        for name in ["shardkv/src/lib.rs", "util/Cargo.toml", "util/src/lib.rs"] {
+            class.write(name, "");
+        }
+        class.git("add --all");
+        class.git(&format!("rm -r --cached {forgotten}"));
         class.git("commit --amend --no-edit");
         let text = student.refuses("../class", &format!("latest commit lacks {forgotten}, "));
         assert!(text.contains("your instructor") && text.contains("git add --all"), "{text}");
