@@ -178,7 +178,7 @@ fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
     std::fs::rename(root.join("kit/course.toml"), root.join("kit/plan")).unwrap();
     assert_eq!(run_handout(&root, "--update"), (Some(0), String::new()));
     assert_eq!(workspace.git("diff --name-only HEAD"), "");
-    assert_eq!(workspace.git("ls-files --others"), "docs/notes.md\nkit/plan\n");
+    assert_eq!(workspace.git("ls-files --others --exclude-standard"), "docs/notes.md\nkit/plan\n");
     assert!(!workspace.has("labrt"));
 }
 
@@ -200,6 +200,23 @@ fn only_unedited_labs_get_fixes() {
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
     assert_eq!(workspace.read("raft/src/lib.rs"), "an older text\n");
     assert!(!workspace.has("kvraft/src/server.rs"), "the student has removed it");
+}
+
+#[test]
+fn an_added_file_or_a_stash_keeps_a_lab_and_a_restored_file_is_named() {
+    let workspace = Workspace::new("--lab kvraft");
+    workspace.write("kvraft/src/server.rs", "mine");
+    workspace.git("-c user.name=labs -c user.email=l@x stash");
+    workspace.write("raft/src/log.rs", "mine");
+    let skeletons = ["raft/src/lib.rs", "kvraft/src/lib.rs"];
+    skeletons.iter().for_each(|name| make_outdated(&workspace, name));
+    workspace.git("rm rustfmt.toml");
+    let text = workspace.update("");
+    assert_eq!(skeletons.map(|name| workspace.read(name)), ["an older text\n"; 2]);
+    assert!(
+        text.contains("Restored: rustfmt.toml\n") && text.contains("branch: kvraft\n"),
+        "{text}"
+    );
 }
 
 /// The solution of kvraft has `clerk.rs` in place of the skeleton's `client.rs`.
