@@ -159,7 +159,7 @@ impl Program {
 
     /// Keeps the calling thread of a worker waiting until the coordinator has ended.
     pub fn hang(&self) {
-        self.note_fault("was paused by the test in its task; its other threads went on".to_owned());
+        self.note_fault("was paused by the test in its task; other threads went on".to_owned());
         while !self.machine.is_coordinator_gone.get() {
             thread::sleep(Duration::from_secs(1));
         }

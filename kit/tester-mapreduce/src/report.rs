@@ -146,7 +146,11 @@ impl<'a> ReportView<'a> {
         if self.is_hang || is_unexplained && panicked.is_none_or(|who| who == Who::Coordinator) {
             end.extend(self.format_state(failure.lock_holder.is_some()));
         }
-        end.extend(failure.lock_holder.clone().or_else(|| self.format_threads(&failure.threads)));
+        end.extend(failure.lock_holder.clone().filter(|_| self.is_hang));
+        let mut threads = failure.threads.clone();
+        // The coordinator's other threads only wait for that lock.
+        threads.retain(|(who, _)| *who != Who::Coordinator || failure.lock_holder.is_none());
+        end.extend(self.format_threads(&threads));
         end.extend(self.printed_lines());
         if !are_watched() {
             end.push(
@@ -253,7 +257,7 @@ impl<'a> ReportView<'a> {
         }
     }
 
-    /// Counts the finished tasks.
+    /// Counts the tasks that were finished at the time of the error.
     fn format_progress(&self) -> String {
         let tasks = self.tasks;
         let is_finished = |task: &Task| {
@@ -261,8 +265,9 @@ impl<'a> ReportView<'a> {
         };
         let finished = tasks.maps().filter(is_finished).count();
         let mut line = format!(
-            "from {:.3} to the error, workers finished {finished} of {} maps",
+            "from {:.3} to {:.3}, workers finished {finished} of {} maps",
             tasks.journal.begin,
+            self.steps.last().map_or(tasks.journal.begin, |step| step.at),
             tasks.maps().count()
         );
         if finished == tasks.maps().count() {
@@ -309,15 +314,22 @@ impl<'a> ReportView<'a> {
             }
         }
         let own_faults = faults.iter().filter(|&&it| self.actors.contains(&self.steps[it].who));
+        if self.is_hang {
+            // The calls of the worker that has the stuck task say more than the others' polls.
+            latest.sort_by_key(|&it| {
+                self.attempts.iter().all(|own| own.worker != self.steps[it].who)
+            });
+        }
         // The more important steps come first.
         let mut chosen = Vec::from_iter(panicked);
         chosen.extend(error.and_then(|error| error.call));
         if self.is_hang {
-            chosen.extend(latest.iter().take(2));
+            chosen.extend(latest.first());
         } else {
             chosen.extend(self.steps.last().and_then(|step| last_call(step.who, end)));
         }
         chosen.extend(own_faults.take(2));
+        chosen.extend(latest.get(1).filter(|_| self.is_hang));
         for attempt in self.attempts.iter().rev() {
             chosen
                 .extend(last_call(attempt.worker, attempt.start).into_iter().chain(attempt.report));

@@ -80,8 +80,12 @@ impl Tasks<'_> {
 
     /// Finds a map task that has dropped all of its temporary files.
     pub(super) fn find_dropped_map_files(&self) -> Option<Diagnosis> {
-        // If pairs have reached Reduce, the task has kept them in an unseen way, such as a link.
-        let attempt = self.attempts.iter().find(|it| it.report.is_some() && !self.has_reduced())?;
+        // A task can keep a file in an unseen way, such as a link. Then a later task may read it.
+        let reads_own_file = |step: &Step| matches!(step.file(), Some((Verb::Reads(_), file)) if self.input_index(&file.name).is_none());
+        if self.has_reduced() || self.steps.iter().any(reads_own_file) {
+            return None;
+        }
+        let attempt = self.attempts.iter().find(|it| it.report.is_some())?;
         let steps = self.steps_between_rpcs(attempt.worker, attempt.start);
         let made = Vec::from_iter(steps.into_iter().filter(|&it| self.steps[it].made().is_some()));
         let is_dropped = |&step: &usize| {

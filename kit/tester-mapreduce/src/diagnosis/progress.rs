@@ -3,9 +3,9 @@
 use super::Diagnosis;
 use crate::job::DONE_POLL_INTERVAL;
 use crate::journal::{Ending, Step, What, Who};
-use crate::outputs::ranges;
+use crate::outputs::output_names;
 use crate::rule::{self, Rule};
-use crate::tasks::{Task, Tasks};
+use crate::tasks::{Attempt, Task, Tasks};
 
 /// With this many finished attempts, a task counts as endlessly reassigned.
 const ENDLESS_RETRY_THRESHOLD: usize = 4;
@@ -178,24 +178,44 @@ impl Tasks<'_> {
         states.is_some_and(|(before, after)| before == after) && !is_passed_on
     }
 
+    /// Returns whether the call that handed out an attempt has changed the coordinator's state, but
+    /// none of the worker's calls from its report until it asks again.
+    fn is_unrecorded(&self, attempt: &Attempt<'_>) -> Option<bool> {
+        let is_own_call = |step: &Step| step.who == attempt.worker && step.call().is_some();
+        let handed_out = self.journal.last(attempt.start, is_own_call)?;
+        // Otherwise `describe` may show only the phase.
+        self.journal.effect(handed_out)?;
+        let method = |index: usize| self.steps[index].call().map(|call| &call.method);
+        let report = attempt.report?;
+        let later = (report + 1..self.steps.len()).filter(|&it| is_own_call(&self.steps[it]));
+        let mut calls = later.take_while(|&it| method(it) != method(handed_out));
+        Some(self.is_ignored(report) && calls.all(|it| self.is_ignored(it)))
+    }
+
     /// Finds a task of the current phase whose reports have all been ignored.
     fn find_unrecorded_task(&self) -> Option<Diagnosis> {
-        let now = self.steps.len();
-        // A `describe` that never changes says nothing.
-        (0..now).find(|&it| self.journal.effect(it).is_some())?;
         for task in self.all().filter(|it| matches!(it, Task::Reduce(_)) == self.has_reduced()) {
-            let reports = Vec::from_iter(self.attempts_of(task).filter_map(|it| it.report));
-            if let [report, ..] = reports[..]
-                && reports.iter().all(|&it| self.is_ignored(it))
+            let Some(first) = self.attempts_of(task).find(|it| it.report.is_some()) else {
+                continue;
+            };
+            let report = first.report?;
+            // A coordinator may ignore a report that comes after it has reassigned the task.
+            let is_late =
+                self.attempts_of(task).any(|it| (first.start + 1..report).contains(&it.start));
+            let mut reports = self.attempts_of(task).filter_map(|it| it.report);
+            if !is_late
+                && self.is_unrecorded(first) == Some(true)
+                && reports.all(|it| self.is_ignored(it))
             {
                 let text = format!(
-                    "after {}, {} called {}, but the coordinator's state did not change",
+                    "{} finished {} and called {}, but the coordinator's state did not change",
+                    first.worker,
                     self.name(task),
-                    self.steps[report].who,
                     self.steps[report].call()?.method
                 );
                 let hint = Some(UNRECORDED_HINT.to_owned());
-                return Some(Diagnosis { hint, call: Some(report), ..Diagnosis::new(now, text) });
+                let error = Diagnosis::new(self.steps.len(), text);
+                return Some(Diagnosis { hint, call: Some(report), ..error });
             }
         }
         None
@@ -206,20 +226,24 @@ impl Tasks<'_> {
         let now = self.steps.len();
         let mut skipped = Vec::from_iter(0..self.journal.reduces);
         skipped.retain(|it| !self.journal.outputs.contains(it));
+        // The harness cannot see whether a task without keys is finished.
+        let is_empty = |task| self.keys(task).is_empty();
+        let tasks = if self.reduces().any(is_empty) { "all tasks with keys" } else { "all tasks" };
+        let mut text = format!("workers have finished {tasks}, but `done` has not returned true");
         // If other outputs are missing too, the coordinator may rename them all at the end.
-        if skipped.is_empty() || skipped.iter().any(|&it| !self.keys(Task::Reduce(it)).is_empty()) {
-            let text = "workers have finished all tasks, but `done` has not returned true";
-            return Diagnosis::new(now, text.to_owned());
+        if skipped.is_empty() || !skipped.iter().all(|&it| is_empty(Task::Reduce(it))) {
+            return Diagnosis::new(now, text);
         }
-        let mut text =
-            format!("the reduce tasks without keys ({}) have no output", ranges(&skipped));
+        text = format!(
+            "`done` has not returned true, and the outputs without keys do not exist: {}",
+            output_names(&skipped)
+        );
         // A call that hands out a task changes the state.
         let call = (0..now).rfind(|&it| self.journal.effect(it).is_some() && self.asks_again(it));
         if let Some(Step { at, who, what: What::Call(call), .. }) = call.map(|it| &self.steps[it]) {
-            text += &format!(
-                "\nafter {} at {at:.3}, the next call of {who} was {0} again",
-                call.method
-            );
+            let method = &call.method;
+            text +=
+                &format!("\n{who} called {method} at {at:.3}, and its next call was {method} too");
         }
         Diagnosis { call, ..Diagnosis::new(now, text).rule(rule::ALL_OUTPUTS).hint_only() }
     }

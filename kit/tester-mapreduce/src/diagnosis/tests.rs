@@ -123,13 +123,19 @@ const ROWS: &str = r#"
 > NoEnd: 1 MAP; 1 Next => no rule: 1 of 1 maps are finished, but no worker has called Reduce
 > NoEnd: 1 Next!, map a a; 1 Finish= =>
   the worker may not report its task, or the handler may not record it:
-  after map in.txt, worker 1 called Finish, but the coordinator's state did not change
+  worker 1 finished map in.txt and called Finish, but the coordinator's state did not change
+> NoEnd: 1 Next!, map a a; 1 Finish=; 1 Finish! => no rule:
+  1 of 1 maps are finished, but no worker has called Reduce
+> NoEnd: 2 Next!; 1 Next, map a a; 1 Finish= => no rule:
+  1 of 1 maps are finished, but no worker has called Reduce
 > NoEnd: 1 map a a, Finish= => no rule: 1 of 1 maps are finished, but no worker has called Reduce
 > NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish => no rule:
   workers have finished all tasks, but `done` has not returned true
 > NoEnd: 1 map b, Finish; 2 reduce b 1, save mr-out-1, Finish; 2 Next!; 2 Next => perhaps rule 7.1:
-  the reduce tasks without keys (0) have no output /
-  after Next at 3.000, the next call of worker 2 was Next again
+  `done` has not returned true, and the outputs without keys do not exist: mr-out-0 /
+  worker 2 called Next at 3.000, and its next call was Next too
+> NoEnd: 1 map b, Finish; 2 reduce b 1, save mr-out-0, save mr-out-1, Finish => no rule:
+  workers have finished all tasks with keys, but `done` has not returned true
 > NoEnd: 1 MAP; 2 REDUCE, save mr-out-0, Finish; c done; c return => rule 12.3:
   the coordinator ended at 4.000, but worker 1 has not
 "#;

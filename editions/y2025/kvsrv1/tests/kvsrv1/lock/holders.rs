@@ -163,7 +163,7 @@ fn format_wait(puts: &[Put], calls: &BTreeMap<String, LockCall>) -> String {
     for (key, (version, value)) in values {
         let has_written = |put: &&Put| {
             put.key == *key
-                && put.version + 1 == *version
+                && put.version.checked_add(1) == Some(*version)
                 && put.value == *value
                 && may_have_succeeded(puts, put)
         };
