@@ -184,7 +184,7 @@ impl Tasks<'_> {
         let is_own_call = |step: &Step| step.who == attempt.worker && step.call().is_some();
         let handed_out = self.journal.last(attempt.start, is_own_call)?;
         // Otherwise `describe` may show only the phase.
-        self.journal.effect(handed_out)?;
+        self.steps[handed_out].call()?.states.filter(|(before, after)| before != after)?;
         let method = |index: usize| self.steps[index].call().map(|call| &call.method);
         let report = attempt.report?;
         let later = (report + 1..self.steps.len()).filter(|&it| is_own_call(&self.steps[it]));
