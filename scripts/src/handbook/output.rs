@@ -58,7 +58,8 @@ pub(crate) fn strip_noise(output: &str) -> String {
             lines.find(|line| line.starts_with("test result: "));
         } else if is_slow_test_note {
             // A note may be wrapped, or end with a command.
-            while lines.next_if(|line| line.starts_with("  ")).is_some() {}
+            let is_rest = |line: &&str| line.starts_with("  ") && !line.starts_with("  ... Passed");
+            while lines.next_if(is_rest).is_some() {}
         } else if !is_cargo_status(line) && !repeats_empty_line() {
             kept.push(line);
         }

@@ -178,13 +178,16 @@ impl Tasks<'_> {
         states.is_some_and(|(before, after)| before == after) && !is_passed_on
     }
 
-    /// Returns whether the call that handed out an attempt has changed the coordinator's state, but
-    /// none of the worker's calls from its report until it asks again.
+    /// Returns whether no call of a worker has changed the coordinator's state, from its report
+    /// until it asks for a task again. Returns `None` if the states cannot show that.
     fn is_unrecorded(&self, attempt: &Attempt<'_>) -> Option<bool> {
         let is_own_call = |step: &Step| step.who == attempt.worker && step.call().is_some();
         let handed_out = self.journal.last(attempt.start, is_own_call)?;
-        // Otherwise `describe` may show only the phase.
-        self.steps[handed_out].call()?.states.filter(|(before, after)| before != after)?;
+        // If the job's first task has not changed the state, `describe` may show only the phase.
+        let first = self.attempts.first()?;
+        let asks = |step: &Step| step.who == first.worker && step.call().is_some();
+        let states = self.steps[self.journal.last(first.start, asks)?].call()?.states;
+        states.filter(|(before, after)| before != after)?;
         let method = |index: usize| self.steps[index].call().map(|call| &call.method);
         let report = attempt.report?;
         let later = (report + 1..self.steps.len()).filter(|&it| is_own_call(&self.steps[it]));
