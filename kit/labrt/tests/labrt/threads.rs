@@ -20,6 +20,44 @@ fn join_returns_the_result() {
 }
 
 #[test]
+fn a_job_continues_after_its_timeout() {
+    in_all_modes(|| {
+        let (request, requests) = unbounded();
+        let (reply, replies) = unbounded();
+        thread::run_with_timeout("job", MS, move || reply.send(requests.recv().unwrap()).unwrap());
+        request.send(7).unwrap();
+        assert_eq!(replies.recv(), Ok(7));
+    });
+}
+
+#[test]
+fn a_job_that_returns_in_time_keeps_the_schedule() {
+    fn work(order: &Arc<Mutex<Vec<usize>>>) {
+        for number in 0..5 {
+            let shared = Arc::clone(order);
+            thread::spawn(move || (0..5).for_each(|_| shared.lock().push(number)));
+            order.lock().push(9);
+        }
+    }
+    let run = |seed, has_thread| {
+        let run = labrt::run(&labrt::Config { seed, ..Default::default() }, move || {
+            let order = Arc::default();
+            let shared = Arc::clone(&order);
+            if has_thread {
+                thread::run_with_timeout("job", 100 * MS, move || work(&shared));
+            } else {
+                work(&shared);
+            }
+            work(&order);
+            thread::sleep(MS);
+            order.lock().clone()
+        });
+        (run.result.unwrap(), run.stats.lab_time)
+    };
+    (0..20).for_each(|seed| assert_eq!(run(seed, true), run(seed, false), "seed {seed}"));
+}
+
+#[test]
 fn join_waits_and_is_finished_does_not() {
     in_all_modes(|| {
         let (tx, rx) = bounded::<()>(0);
