@@ -36,6 +36,17 @@ impl<N: Node> Cluster<N> {
 
     /// Starts server `i` with its connections to `peers` already enabled.
     fn start_with_peers(&self, i: usize, peers: &[usize]) {
+        let construct = self.prepare_start(i, peers);
+        thread::on_behalf_of(Some(self.server_id(i)), || self.boot(i, construct()));
+    }
+
+    /// Gives server `i` new ends and its storage. Returns the call of its constructor. Make it on
+    /// behalf of the server, which then owns the threads that the constructor starts.
+    pub(super) fn prepare_start(
+        &self,
+        i: usize,
+        peers: &[usize],
+    ) -> impl FnOnce() -> Arc<N> + Send + use<N> {
         self.crash(i);
         let ends = self.wiring.replace_ends(i);
         peers.iter().for_each(|&peer| self.wiring.enable(i, peer, true));
@@ -62,15 +73,12 @@ impl<N: Node> Cluster<N> {
             target: "TEST", "S{} boots{name}, incarnation {incarnation}", self.server_id(i)
         );
         self.watch_for_leaks(i, incarnation, [storage]);
-        thread::on_behalf_of(Some(self.server_id(i)), || {
-            self.boot(Setup { ends, me: i, persister, incarnation });
-        });
-    }
-
-    /// Starts server `i` and connects it. Its constructor can call the connected servers.
-    pub(crate) fn start_connected(&self, i: usize) {
-        self.start_with_peers(i, &self.connected());
-        self.connect(i);
+        let factory = Arc::clone(&self.factory);
+        let make = move || Arc::new(factory(Setup { ends, me: i, persister, incarnation }));
+        let context = self.context().clone();
+        let name = format!("S{}", self.server_id(i));
+        // A restarted server may wait for its peers, as in diskv.
+        move || context.construct(&name, incarnation > 1, make)
     }
 
     /// If the test has faults, puts server `i` on a new machine. Returns the server's storage.
@@ -88,14 +96,9 @@ impl<N: Node> Cluster<N> {
         Arc::new(storage)
     }
 
-    /// Constructs a server and adds it to the network. The server owns the threads that its
-    /// constructor and handlers start.
-    fn boot(&self, setup: Setup) {
-        let (i, incarnation) = (setup.me, setup.incarnation);
-        let make = || Arc::new((self.factory)(setup));
-        // A restart in diskv may wait for peers.
-        let node =
-            self.context().construct(&format!("S{}", self.server_id(i)), incarnation > 1, make);
+    /// Adds a new server to the network. Call this on behalf of the server.
+    pub(super) fn boot(&self, i: usize, node: Arc<N>) {
+        let incarnation = self.status.with(|status| status.incarnations[i]);
         crate::processes::require_process(self.server_id(i));
         let object: Weak<N> = Arc::downgrade(&node);
         self.watch_for_leaks(i, incarnation, node.watch().into_iter().chain([object as Watch]));
