@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::faults::{Crashes, Faults, Walk, one_of, twins};
+use tester::faults::{Crashes, Faults, Walk, one_of, twins_with};
 use tester::shares::{self, Change};
 use tester::{Context, Helper, LateRequests, Net};
 
@@ -228,11 +228,14 @@ fn twins_X() {
         let cluster = controllers(ctx, reference(), Net::Reliable, 3);
         let (mut history, mut numbers) = (History::new(), 0..);
         for _ in 0..ROUNDS {
-            let clients = twins(&cluster, |leader| {
-                let (ends, number) =
-                    (cluster.clerk_ends(), numbers.next().expect("there is no end"));
+            let new_clerk = || {
+                let ends = cluster.clerk_ends();
                 ends.connect(0..cluster.n());
-                let mut client = Client::new(ctx, number, Clerk::new(ends.ends()));
+                (Clerk::new(ends.ends()), ends)
+            };
+            let clients = twins_with(&cluster, new_clerk, |leader, (clerk, ends)| {
+                let number = numbers.next().expect("there is no end");
+                let mut client = Client::new(ctx, number, clerk);
                 ends.disconnect((0..cluster.n()).filter(|&i| i != leader));
                 let call = move || {
                     client.call(Call::Join([(number as Gid + 1, vec!["x".to_owned()])].into()));

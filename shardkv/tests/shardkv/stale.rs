@@ -4,7 +4,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::{check_dead_server, check_reads_at_old_leaders};
-use tester::faults::{Faults, Kind, Parties, twins};
+use tester::faults::{Faults, Kind, Parties, twins_with};
 use tester::kv::append;
 use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
 use tester::{Amount, Net, SaveAlarm, wait_for};
@@ -35,9 +35,12 @@ fn deposed_leader_X() {
         h.group(0).disconnect(leader);
         h.ctrler().join(&[1]);
         h.ctrler().leave(&[0]);
-        let mut writer = h.ctrler().make_clerk();
-        writer.record_as(KEYS);
-        (0..KEYS).for_each(|key| writer.put(&key.to_string(), "new"));
+        // A call of the next owner may wait at the deposed leader, and so may the handover.
+        let writer = h.ctrler().clerks().spawn_clients(1, |_, client| {
+            client.record_as(KEYS);
+            (0..KEYS).for_each(|key| client.put(&key.to_string(), "new"));
+        });
+        ctx.wait_during_fault("the next owner executes writes during the cut", &writer);
 
         let read = |(i, reader): (usize, tester::kv::Client<_>)| {
             ctx.spawn(format!("client {i}"), move || {
@@ -48,8 +51,10 @@ fn deposed_leader_X() {
         let readers: Vec<_> = readers.into_iter().enumerate().map(read).collect();
         sleep(ms(2000));
         h.group(0).connect(leader);
-        readers.into_iter().for_each(tester::Helper::join);
-        (0..KEYS).for_each(|key| drop(writer.get(&key.to_string())));
+        readers.into_iter().chain(writer).for_each(tester::Helper::join);
+        let mut checker = h.ctrler().make_clerk();
+        checker.record_as(KEYS);
+        (0..KEYS).for_each(|key| drop(checker.get(&key.to_string())));
     });
 }
 
@@ -141,11 +146,12 @@ fn twins_X() {
         let (checker, mut keys) = (h.ctrler().make_clerk(), 0..);
         checker.put("k", "");
         for _ in 0..5 {
-            let clients = twins(h.group(0), |leader| {
-                let (links, key) =
-                    (h.links(), format!("k{}", keys.next().expect("there is no end")));
-                let clerk =
-                    Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end());
+            let new_clerk = || {
+                let links = h.links();
+                (Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end()), links)
+            };
+            let clients = twins_with(h.group(0), new_clerk, |leader, (clerk, links)| {
+                let key = format!("k{}", keys.next().expect("there is no end"));
                 let others = h.group(0).names().iter().enumerate().filter(|(i, _)| *i != leader);
                 others.for_each(|(_, name)| links.open(name.as_str(), false));
                 let own = key.clone();

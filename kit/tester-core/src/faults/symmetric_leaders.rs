@@ -20,6 +20,20 @@ const LEADER_WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 #[track_caller]
 #[doc(alias = "symmetric leaders")]
 pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T) -> Vec<T> {
+    twins_with(cluster, || (), |leader, ()| start(leader))
+}
+
+/// Like [`twins`], but `start` also gets a clerk. `make_clerk` runs before the partition, because a
+/// constructor that calls the old leader may wait until the partition ends.
+#[doc(hidden)]
+#[track_caller]
+pub fn twins_with<N: Node, C, T>(
+    cluster: &Cluster<N>,
+    make_clerk: impl FnMut() -> C,
+    mut start: impl FnMut(usize, C) -> T,
+) -> Vec<T> {
+    let pairs = Amount::Clients.up_to(2 * labrt::rng().between(1, 4) as usize).div_ceil(2);
+    let clerks = Vec::from_iter(std::iter::repeat_with(make_clerk).take(2 * pairs));
     let all = 0..cluster.n();
     all.clone().for_each(|i| cluster.start(i));
     cluster.connect_living();
@@ -29,8 +43,8 @@ pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T
     let new = wait_for("a leader of the majority", LEADER_WAIT_TIMEOUT, || cluster.leader());
     let has_two = cluster.node(old).is_some_and(|node| node.is_leader());
     cluster.context().cover("two leaders have clients with equal counters", has_two);
-    let pairs = Amount::Clients.up_to(2 * labrt::rng().between(1, 4) as usize).div_ceil(2);
-    let clients = (0..pairs).flat_map(|_| [old, new]).map(&mut start).collect();
+    let leaders = [old, new].into_iter().cycle();
+    let clients = leaders.zip(clerks).map(|(leader, clerk)| start(leader, clerk)).collect();
     sleep(Duration::from_millis(labrt::rng().between(50, 350)));
     cluster.connect(old);
     // The old leader's clients stay with it until it has the new leader's entries.

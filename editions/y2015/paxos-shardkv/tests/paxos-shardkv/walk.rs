@@ -30,11 +30,11 @@ fn random_walk_X() {
             walk.round_with(ms(3500), ms(1000), || changes.make_one());
         }
         clients.stop();
+        let client = service.client();
         // Only `kill` can end the waits of these servers.
         for group in service.groups() {
             (0..group.n()).for_each(|i| group.disconnect(i));
         }
-        let client = service.client();
         ctx.spawn("waiting client", move || drop(client.get("k")));
         sleep(ms(1000));
     });

@@ -176,9 +176,9 @@ fn balance_X() {
         present.into_iter().for_each(|gid| leave(&clerk, gid));
         ctx.set_limit(shares::TIME_LIMIT);
         small_cases(&clerk);
+        let clerk = clerk_of(&masters, [0]);
         // Only `kill` can end the wait of this server.
         masters.partition(&[&[0], &[1, 2]]);
-        let clerk = clerk_of(&masters, [0]);
         ctx.spawn("waiting client", move || leave(&clerk, 1));
         sleep(Duration::from_secs(1));
     });

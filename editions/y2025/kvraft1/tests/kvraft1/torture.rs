@@ -106,10 +106,11 @@ fn stale_refusals_X() {
         let h = harness(ctx, reference(), 3, Net::Reliable, None);
         let version = h.make_clerk(h.all()).put_at_least_once("k", "first", 0);
         let (majority, minority) = h.partition_from_leader();
+        let rival = h.make_clerk(majority.clone());
+        let client = Arc::new(h.make_clerk(minority.clone()));
         h.cluster().partition(&[&majority, &minority]);
-        let version = h.make_clerk(majority).put_at_least_once("k", "second", version);
+        let version = rival.put_at_least_once("k", "second", version);
 
-        let client = Arc::new(h.make_clerk(minority));
         let writer = Arc::clone(&client);
         // The result may be `Maybe`. But nobody else writes, so the put must take effect.
         let put = ctx.spawn("writer", move || _ = writer.put("k", "third", version));

@@ -117,7 +117,9 @@ fn twins_X() {
         let (load, store) = (Load::start(&h, 2), h.clerks().cluster().server_id(0));
         for _ in 0..6 {
             let current = h.controller().query();
-            faults.set([Kind::LostRequests, Kind::LostReplies].map(|k| k.of(store).per_mille(300)));
+            for kind in [Kind::LostRequests, Kind::LostReplies] {
+                faults.inject(kind.of(store).per_mille(300), ms(15_000));
+            }
             let changes = [(); 2].map(|()| {
                 let (controller, mut next) = (h.controller(), current.clone());
                 change_at_random(&mut next, &gids);

@@ -7,7 +7,7 @@ use super::harness::Harness;
 use super::history::Calls;
 use super::large_data::Store;
 use super::random_clients::RandomCalls;
-use crate::faults::twins;
+use crate::faults::twins_with;
 use crate::{Amount, Node};
 
 /// The number of keys, which is the largest number of clients in a round.
@@ -19,8 +19,8 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R>
 where
     Client<C, R>: RandomCalls + Store,
 {
-    /// Runs rounds with symmetric leaders ([`twins`]). Each client has its own key and value, so
-    /// the history reveals a client that gets the reply to a different client's request.
+    /// Runs rounds with symmetric leaders ([`twins`](crate::faults::twins)). Each client has its own
+    /// key and value, so the history reveals a client that gets the reply to another one's request.
     #[track_caller]
     pub fn check_twins(&self) {
         let keys = 0..Amount::Clients.up_to(KEY_COUNT).next_multiple_of(2);
@@ -29,9 +29,10 @@ where
         keys.clone().for_each(|key| checker.create(&key.to_string(), &format!("<{key}>")));
         for round in 0..ROUNDS {
             let mut numbers = keys.clone();
-            let clients = twins(self.cluster(), |leader| {
+            let new_client = || self.make_clerk([]);
+            let clients = twins_with(self.cluster(), new_client, |leader, mut client| {
                 let number = numbers.next().expect("there is a key for each client");
-                let mut client = self.make_clerk([leader]);
+                client.connect([leader]);
                 client.record_as(number);
                 let client = Arc::new(client);
                 let (caller, text) = (Arc::clone(&client), format!("<{number} {round}>"));
