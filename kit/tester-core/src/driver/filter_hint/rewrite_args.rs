@@ -1,13 +1,11 @@
 //! Rewrites libtest's arguments to run requested tests that it would skip: the successor of a
 //! replaced test, and tests of other course years, which a workspace marks `#[ignore]`.
 
-use std::path::Path;
-
 use record::name::{last_word, leaf};
 use record::replaced;
 
 use super::{filters, is_part_tag, list_tests};
-use crate::run::options::WORKSPACE_FILE;
+use crate::run::options::workspace_file;
 
 /// The name suffix of a test that the workspace's course year did not have.
 const OTHER_YEAR_TAG: &str = "OTHER";
@@ -52,7 +50,7 @@ fn options_for_other_years(arguments: &[String]) -> Vec<String> {
     for (_, filter) in filters(arguments) {
         // Listing tests spawns a process, which is too slow for dstest's thousands of runs.
         let may_ask = if is_exact { is_other_year(filter) } else { !is_part_tag(filter) };
-        if filter.ends_with(OTHER_YEAR_TAG) || may_ask && Path::new(WORKSPACE_FILE).exists() {
+        if filter.ends_with(OTHER_YEAR_TAG) || may_ask && workspace_file().is_some() {
             let selected = list_tests(&[filter]);
             if selected.iter().all(|test| is_other_year(test)) {
                 requested.extend(selected);

@@ -3,10 +3,8 @@
 //! Cargo runs the unit tests, and possibly the memory tests, before the lab's tests. The output of
 //! a failing run would otherwise begin with "test result: ok".
 
-use std::path::Path;
-
 use super::{arguments, binary_name, is_binary_named, lab_tests, part_tag, try_list_tests};
-use crate::run::options::WORKSPACE_FILE;
+use crate::run::options::workspace_file;
 
 /// The options with which a caller expects libtest's own output.
 const OUTPUT_OPTIONS: [&str; 4] = ["--format", "--help", "--list", "-h"];
@@ -20,7 +18,7 @@ pub(super) fn exit_if_no_match() {
     let arguments = arguments();
     let is_memory = binary_name().is_some_and(|name| name == MEMORY_TEST_BINARY);
     // Listing tests spawns a process, which is too slow for dstest's thousands of runs.
-    let is_manual = Path::new(WORKSPACE_FILE).exists() && std::env::var_os("LAB_REPORT").is_none();
+    let is_manual = workspace_file().is_some() && std::env::var_os("LAB_REPORT").is_none();
     // With musl, arguments are unavailable before `main`, so listing would recurse forever.
     let is_plain_run = std::env::args_os().next().is_some()
         && !arguments.iter().any(|it| OUTPUT_OPTIONS.iter().any(|option| it.starts_with(option)));
