@@ -54,13 +54,13 @@ fn course_allows_to_reject_some() {
 #[test]
 fn blocked_callers_fail_the_course_of_2025_but_not_that_of_2026() {
     let body = || {
-        // The tester reads the year from the record of the workspace above the current folder.
-        let year = std::env::var("YEAR").unwrap();
-        let lab = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("year-{year}/rsm"));
-        std::fs::create_dir_all(&lab).unwrap();
-        std::fs::write(lab.with_file_name(".handout.json"), format!("{{\"year\": {year}}}"))
-            .unwrap();
-        std::env::set_current_dir(lab).unwrap();
+        let tmp = Path::new(env!("CARGO_TARGET_TMPDIR"));
+        for year in [2025, 2026] {
+            let top = tmp.join(year.to_string());
+            std::fs::create_dir_all(top.join("rsm/src")).unwrap();
+            std::fs::write(top.join(".handout.json"), format!("{{\"year\": {year}}}")).unwrap();
+        }
+        std::env::set_current_dir(tmp.join(std::env::var("FOLDER").unwrap())).unwrap();
         tester::test("Test: callers stay after a shutdown", |ctx| {
             let h = Harness::new(ctx, broken(Mistake::BlocksCallers), None);
             h.inc();
@@ -70,9 +70,10 @@ fn blocked_callers_fail_the_course_of_2025_but_not_that_of_2026() {
             shut_down_under_load(ctx, &h);
         });
     };
-    for (year, passes) in [("2025", false), ("2026", true)] {
-        let Some(output) = ChildTest::new().env("YEAR", year).run(body) else { return };
-        assert_eq!(output.passed(), passes, "{year}: {}", output.stderr);
+    // The first folder is in no workspace.
+    for folder in [".", "2025", "2025/rsm", "2026", "2026/rsm", "2026/rsm/src"] {
+        let Some(output) = ChildTest::new().env("FOLDER", folder).run(body) else { return };
+        assert_eq!(output.passed(), folder.starts_with("2026"), "{folder}: {}", output.stderr);
         output.assert_contains(&["100 of 100 callers have not returned in 11s after `kill`"]);
     }
 }

@@ -54,7 +54,8 @@ pub(crate) fn shut_down_under_load(ctx: &Context, h: &Harness) {
     let mut nulls = Callers::spawn(ctx, CALLERS, move || client.submit(Op::Null, &servers));
     sleep(ms(20));
     h.shut_down();
-    if RunOptions::is_before(2026) {
+    // Outside a workspace there is no year, so the stricter check applies.
+    if RunOptions::year().is_none_or(|year| year < 2026) {
         nulls.all_after_kill(SHUTDOWN_TIMEOUT);
         return;
     }

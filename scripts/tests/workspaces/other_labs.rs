@@ -31,6 +31,23 @@ fn services_and_programs_are_graded() {
     assert_eq!(points(1, "solution"), [10.0, 2.0], "{report}");
 }
 
+/// Only the tests of 2025 demand that `submit` returns soon after `kill`.
+#[test]
+fn the_graded_tests_know_their_year() {
+    let submissions = Submissions::new();
+    for lab in ["plain/raft", "plain/rsm"] {
+        submissions.copy("slow", lab);
+    }
+    let id = "let id: u64 = rand::random();";
+    let slow = format!("{id} thread::sleep(Duration::from_secs(20));");
+    submissions.edit("slow", "rsm/src/rsm.rs", id, &slow);
+    for (year, passes) in [("2025", false), ("2026", true)] {
+        let report = submissions.grade(&["rsm:shutdown_4A", "--year", year, "--seeds", "1"]);
+        let test = &report["submissions"][0]["tests"][0];
+        assert_eq!(test["points"].as_f64().unwrap() > 0.0, passes, "{report}");
+    }
+}
+
 #[test]
 fn code_with_and_without_labstd_is_graded() {
     let submissions = Submissions::new();
