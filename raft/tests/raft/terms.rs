@@ -97,11 +97,13 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     ctx.explain(situation);
 
     play.stage().release(Messages::All);
-    // Some Rafts handle a reply only at their next tick.
-    let has_changed = || play.state(SENDER) != before;
-    play.stage().exchange(&[SENDER], Limit::Time(ms(100)), &|_| Fate::Lost, &has_changed);
-    let after @ (now, leads) = play.state(SENDER);
+    // Some Rafts handle a reply only at their next tick. If the reply must change the sender's term,
+    // the test waits for that as long as rule 14 of 2A allows.
     let is_late = present > request;
+    let limit = Limit::Time(ms(if reply > present && !is_late { 5000 } else { 100 }));
+    let has_changed = || play.state(SENDER) != before;
+    play.stage().exchange(&[SENDER], limit, &|_| Fate::Lost, &has_changed);
+    let after @ (now, leads) = play.state(SENDER);
     let (is_right, expected) = if reply > present && !is_late {
         (now >= reply && !leads, describe((reply, false)))
     } else if reply > present {
