@@ -68,6 +68,26 @@ fn each_verdict_is_compared_with_the_tests() {
 }
 
 #[test]
+fn the_largest_set_of_variations_is_combined() {
+    let sandbox = sandbox(&[]);
+    // `a` conflicts with both others, which are wrong only together.
+    let code = |left: u8, right: u8| {
+        format!("pub fn is_wrong() -> bool {{\n    {left}\n    +\n    {right}\n    == 2\n}}\n")
+    };
+    sandbox.write(SOURCE_PATH, &code(0, 0));
+    sandbox.git("add --all");
+    for (name, left, right) in [("a", 3, 3), ("b", 1, 0), ("c", 0, 1)] {
+        sandbox.write(SOURCE_PATH, &code(left, right));
+        let text = format!("Expect: passes\nVaries: a\nTests: raft\n\n{}", sandbox.git("diff -U1"));
+        sandbox.write(&format!("course/bugs/good/{name}.patch"), &text);
+    }
+    sandbox.write(SOURCE_PATH, &code(0, 0));
+    let stdout = sandbox.run(1, "good --combine --seeds 1").stdout;
+    assert!(stdout.ends_with("== not as expected: good/b + good/c\n"), "{stdout}");
+    assert!(sandbox.run(2, "a b --combine").stderr.contains("no two of the chosen variations"));
+}
+
+#[test]
 fn other_patches_are_checked_and_copied_but_not_counted_as_bugs() {
     let sandbox = sandbox(&[("good/a", "passes", "", "1 > 2"), ("good/b", "passes", "", "2 > 3")]);
     assert_eq!(sandbox.run(0, "--check").stdout, "1 bug and 2 more: every patch applies\n");
