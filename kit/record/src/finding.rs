@@ -159,6 +159,11 @@ pub struct Finding {
     /// time, a busy machine can then fail correct code.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
+    /// Whether the check is about when something happens, such as a late ping. Its failure then
+    /// proves no violation of safety, whatever its kind.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub checks_timing: bool,
     /// Whether the test has invariants for a state view, but no server provided one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_view: bool,
@@ -351,6 +356,12 @@ impl Finding {
     /// Says whether the check assumes timely servers.
     pub fn timed(self, timed: &bool) -> Self {
         Finding { timed: *timed, ..self }
+    }
+
+    /// Says whether the check is about when something happens.
+    #[doc(hidden)]
+    pub fn checks_timing(self, checks_timing: &bool) -> Self {
+        Finding { checks_timing: *checks_timing, ..self }
     }
 
     /// Adds a possible cause, or a piece of advice.

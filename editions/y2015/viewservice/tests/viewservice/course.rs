@@ -112,7 +112,7 @@ fn restarted_primary_dead(h: &Harness) {
     ensure_eq!(
         h.view().primary,
         c.name,
-        WrongResult { timed: true },
+        WrongResult { timed: true, checks_timing: true },
         "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }

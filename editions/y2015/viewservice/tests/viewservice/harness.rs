@@ -109,10 +109,11 @@ impl Harness {
     ) {
         let backup = backup.map_or("", |backup| backup.name).to_owned();
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
+        let found = self.view();
         ensure_eq!(
-            self.view(),
+            found,
             wanted,
-            WrongResult { timed: true },
+            WrongResult { timed: true, checks_timing: found.viewnum < viewnum },
             "the current view (see {rules})"
         );
         ensure_eq!(

@@ -139,7 +139,7 @@ pub(crate) fn check_changes(h: &Harness) {
     ensure_eq!(
         h.primary(),
         backup.name,
-        WrongResult { timed: true },
+        WrongResult { timed: true, checks_timing: true },
         "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }

@@ -132,7 +132,7 @@ pub fn shards_move<N: Node, C: Clerk>(service: &Service<N, C>) {
     sleep(left());
     ensure!(
         count > SHARD_COUNT / 3 && count < 2 * (SHARD_COUNT / 3),
-        WrongResult { expected: 4..=5, found: count, timed: true },
+        WrongResult { expected: 4..=5, found: count, timed: true, checks_timing: true },
         "{count} of {SHARD_COUNT} keys can be read within 10s while group {} is unreachable; \
          expected 4 or 5, because about half of the shards must have moved to group {}",
         gid(0),
