@@ -54,7 +54,10 @@ fn sweep_lost_disk_X() {
             scene.run(ms(300));
             scene.move_on("a server has lost its disk after a write", has_written);
             walk.faults().set([]);
-            cast.run(scene, clerks.all(), keep_busy);
+            cast.start(clerks.all(), keep_busy);
+            // A `make` that waits for its peers prolongs the cut by five seconds. A server that
+            // doubles its pauses may then sleep for as long again.
+            scene.wait_until("a client has got its replies", ms(15_000), || cast.is_done());
             scene.run(ms(300));
         });
         cast.finish(clerks);
