@@ -34,14 +34,15 @@ pub(crate) type Verdict = Option<(Finding, String)>;
 pub(crate) fn has_parallel_maps(output: &[String]) -> Verdict {
     let workers = output.iter().filter(|line| line.starts_with("times-")).count();
     if workers != 2 {
-        let finding = finding!(WrongResult { expected: 2, found: workers, timed: true });
+        let finding =
+            finding!(WrongResult { expected: 2, found: workers, timed: true, checks_timing: true });
         return Some((
             finding,
             format!("two workers must run maps, but {workers} did: {output:?}"),
         ));
     }
     let has_two = output.iter().any(|line| line.starts_with("parallel-") && line.contains(" 2"));
-    let finding = finding!(Violation { found: output, timed: true });
+    let finding = finding!(Violation { found: output, timed: true, checks_timing: true });
     let expected = "a line `parallel-ID` must have a 2, the number of workers that were in Map";
     (!has_two).then(|| (finding, format!("no two maps ran in parallel: {expected}: {output:?}")))
 }
@@ -49,7 +50,8 @@ pub(crate) fn has_parallel_maps(output: &[String]) -> Verdict {
 pub(crate) fn has_parallel_reduces(output: &[String]) -> Verdict {
     let two = |line: &&String| matches!(line.as_bytes(), [b'a'..=b'z', b' ', b'2']);
     let count = output.iter().filter(two).count();
-    let finding = finding!(Violation { expected: 2, found: count, timed: true });
+    let finding =
+        finding!(Violation { expected: 2, found: count, timed: true, checks_timing: true });
     (count < 2).then(|| {
         let message = format!(
             "too few reduces ran in parallel: expected at least 2 keys whose Reduce saw both \
@@ -60,7 +62,12 @@ pub(crate) fn has_parallel_reduces(output: &[String]) -> Verdict {
 }
 
 pub(crate) fn has_one_map_per_input(output: &[String]) -> Verdict {
-    let finding = finding!(WrongResult { expected: ["a 8"], found: output, timed: true });
+    let finding = finding!(WrongResult {
+        expected: ["a 8"],
+        found: output,
+        timed: true,
+        checks_timing: true
+    });
     let message = format!(
         "the output counts the calls of Map for 8 inputs: expected [\"a 8\"], but found {output:?}"
     );

@@ -17,7 +17,10 @@ pub(super) fn combine(root: &Path, patches: &[Patch]) -> Result<Vec<Patch>> {
     }
     let mut combined: Vec<Patch> = Vec::new();
     for filter in filters {
-        let own = Vec::from_iter(patches.iter().filter(|it| passing_tests(it).contains(filter)));
+        // A variation that passes all of `shardkv` also joins those that name only `shardkv:_4B`.
+        let covers =
+            |it: &TestFilter| it == filter || it.binary == filter.binary && it.text.is_empty();
+        let own = Vec::from_iter(patches.iter().filter(|it| passing_tests(it).iter().any(covers)));
         let set = largest_set(root, &[], &own, 2);
         let Some(&first) = set.first() else { continue };
         let name = Vec::from_iter(set.iter().map(|patch| &*patch.name)).join(" + ");

@@ -191,7 +191,7 @@ fn watch_progress(ctx: &Context, folder: &Path) {
 pub(crate) fn check_worker(stats: &[u64]) {
     ensure!(
         stats.iter().all(|&tasks| tasks > 0),
-        Violation { found: stats },
+        Violation { found: stats, checks_timing: true },
         "some worker didn't do any work: the workers did {stats:?} tasks, but each must get at \
          least one (rule 6)"
     );

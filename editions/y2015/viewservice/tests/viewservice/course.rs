@@ -109,10 +109,11 @@ fn restarted_primary_dead(h: &Harness) {
         c.ping(before);
         h.view().primary != a.name
     });
+    let found = h.view().primary;
     ensure_eq!(
-        h.view().primary,
+        found,
         c.name,
-        WrongResult { timed: true, checks_timing: true },
+        WrongResult { timed: true, checks_timing: found == a.name },
         "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }

@@ -110,10 +110,13 @@ impl Harness {
         let backup = backup.map_or("", |backup| backup.name).to_owned();
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
         let found = self.view();
+        // A caller that passes the current number waits only for a change of the backup.
+        let is_late =
+            found.viewnum < viewnum || found.viewnum == viewnum && found.primary == primary.name;
         ensure_eq!(
             found,
             wanted,
-            WrongResult { timed: true, checks_timing: found.viewnum < viewnum },
+            WrongResult { timed: true, checks_timing: is_late },
             "the current view (see {rules})"
         );
         ensure_eq!(

@@ -136,10 +136,11 @@ pub(crate) fn check_changes(h: &Harness) {
         primary.ping(0);
         confirm(backup).primary == backup.name
     });
+    let found = h.primary();
     ensure_eq!(
-        h.primary(),
+        found,
         backup.name,
-        WrongResult { timed: true, checks_timing: true },
+        WrongResult { timed: true, checks_timing: found == primary.name },
         "the backup must replace the restarted primary (rules 4 and 8)"
     );
 }
