@@ -78,7 +78,7 @@ pub(crate) fn call(
         caller_label: call::caller(),
         callee: route.incarnation.owner,
     };
-    let request = payload.content().map(|content| format!("{method} {content}"));
+    let request = call::recorded_request(method, &payload);
     let (updates, received) = unbounded();
     Message { call: call.clone(), is_reply: false, payload, updates: Some(updates) }
         .send_to_inbox();
