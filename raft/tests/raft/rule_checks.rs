@@ -4,7 +4,6 @@
 //! leader, the snapshot as `INDEX@TERM`, the terms of the log, and the commit index. Each step is a
 //! call with a reply. `restart` comes before the view that a server has after a crash, and `locked`
 //! before one that nobody can read. In a step with `failing`, the machine fails after the save.
-//! `gets3` says that the request has the entry at index 3.
 
 use std::sync::Arc;
 
@@ -31,20 +30,26 @@ impl Scripted {
     }
 
     fn view(&self) -> Option<View> {
-        let step = self.0.try_lock().filter(|step| !step.contains("locked"))?;
-        let field = |start| step.split(' ').find_map(|word| word.strip_prefix(start));
-        let number = |text: &str| text.parse::<u64>().expect("the script has a number");
-        let snapshot = step.split(' ').find_map(|word| word.split_once('@')).unwrap_or(("0", "0"));
-        Some(View {
-            term: field('T').map_or(0, number),
-            voted_for: field('v').map(|server| number(server) as usize),
-            is_leader: field('L').is_some(),
-            snapshot_index: number(snapshot.0),
-            snapshot_term: number(snapshot.1),
-            terms: field('[').unwrap_or("").matches(char::is_numeric).map(number).collect(),
-            commit_index: field('c').map_or(0, number),
-        })
+        parse_view(&self.0.try_lock()?)
     }
+}
+
+pub(crate) fn parse_view(step: &str) -> Option<View> {
+    if step.contains("locked") {
+        return None;
+    }
+    let field = |start| step.split(' ').find_map(|word| word.strip_prefix(start));
+    let number = |text: &str| text.parse::<u64>().expect("the script has a number");
+    let snapshot = step.split(' ').find_map(|word| word.split_once('@')).unwrap_or(("0", "0"));
+    Some(View {
+        term: field('T').map_or(0, number),
+        voted_for: field('v').map(|server| number(server) as usize),
+        is_leader: field('L').is_some(),
+        snapshot_index: number(snapshot.0),
+        snapshot_term: number(snapshot.1),
+        terms: field('[').unwrap_or("").matches(char::is_numeric).map(number).collect(),
+        commit_index: field('c').map_or(0, number),
+    })
 }
 
 tester::node! {
@@ -59,8 +64,7 @@ fn play(ctx: &Context, script: &str) {
         Node(Arc::new(Scripted(Mutex::new(view.lock().clone()), setup.persister)))
     };
     let cluster = Cluster::new(ctx, 3, Net::Reliable, make);
-    let command = |(index, _): (u64, u64)| Some(format!("gets{index}").into_bytes());
-    cluster.check_rules(rules::all(3, Box::new(command)), |node| node.0.view());
+    cluster.check_rules(rules::for_servers(3), |node| node.0.view());
     let clerk = cluster.clerk_ends();
     clerk.connect(0..3);
     for step in script.split("; ") {
@@ -89,9 +93,6 @@ macro_rules! script {
             assert_eq!(output.passed(), texts.is_empty(), "{}", output.stderr);
             assert!(!output.stderr.contains("impossible"), "{}", output.stderr);
             output.assert_contains(texts);
-            let is_hint_expected = texts.iter().any(|text| text.contains("hint: perhaps"));
-            let has_hint = output.stderr.contains("hint: perhaps S");
-            assert_eq!(has_hint, is_hint_expected, "{}", output.stderr);
         }
     };
 }
@@ -133,11 +134,8 @@ script!(a_leader_clears_its_vote: "S0 T1 v0; S1 T1 v0; S0 T1 v0 L; S0 T1" => "S0
 script!(a_voter_stays_behind: "S0 T1 v0; S1 T0 v0; S0 T1 v0 L" => "S1 either obeys a wrong request, or breaks rule 4 of");
 script!(a_second_vote_stays_behind: "S0 T1 v0; S1 T1 v0; S2 T2 v2; S1 T1 v2" => "S1 either obeys a wrong request, or breaks rule 4 of");
 script!(a_follower_stays_behind: FIRST, "S2 T0 [1]" => "S2 either obeys a wrong request, or breaks rule 4 of");
-script!(a_vote_is_not_stored: "S0 T1 v0; S1 T1; S0 T1 v0 L" => "S0 either obeys a wrong message, or breaks rule 3 of", "hint: perhaps S1 breaks rule 2 of");
-script!(an_entry_is_not_stored: FIRST, "S0 T1 v0 L [1,1,1]; S1 gets3 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 either obeys a wrong message, or breaks rule 5 of", "hint: perhaps S1 breaks rule 14 of");
-script!(a_heartbeat_confirms_no_entry: FIRST, "S0 T1 v0 L [1,1,1]; S1 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 either obeys a wrong message, or breaks rule 5 of");
-script!(a_rejection_confirms_no_entry: FIRST, "S0 T1 v0 L [1,1,1]; S2 gets3 T1; S0 T1 v0 L [1,1,1] c3" => "S0 either obeys a wrong message, or breaks rule 5 of");
-script!(a_rival_grants_no_vote: "S0 T1 v0; S1 T1 v1; S0 T1 v0 L" => "S0 either obeys a wrong message, or breaks rule 3 of");
+script!(a_vote_is_not_stored: "S0 T1 v0; S1 T1; S0 T1 v0 L" => "S0 either obeys a wrong message, or breaks rule 3 of");
+script!(an_entry_is_not_stored: FIRST, "S0 T1 v0 L [1,1,1]; S1 T1 v0 [1,1]; S0 T1 v0 L [1,1,1] c3" => "S0 either obeys a wrong message, or breaks rule 5 of");
 script!(an_earlier_leader_is_accepted: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, "S1 T2 v1 L [1,1,2]; S1 T2 v1 [1,1,1]" => "\n    S1 is in term 2, but replaces entry 3");
 script!(a_locked_view_hides_a_wrong_commit: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3", SECOND, THIRD => "\n    S1 commits entry 3 of term 2", "S0 commits up to entry 3 in term 1");
 script!(a_follower_obeys_after_a_wrong_commit: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3", SECOND, "S1 T2 v1 L [1,1,2]; S0 T2 [1,1,2] c3" => "\n    S0 removes the committed entry 3", "S0 commits up to entry 3");

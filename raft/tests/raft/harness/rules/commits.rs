@@ -4,7 +4,6 @@ use labrt::time::Duration;
 use tester::rules::{Broken, Kind, Request};
 
 use super::memory::Memory;
-use super::replies::is_from_a_leader;
 use super::{Servers, Step, Verdict, lacks_entries, names, or_wrong_request, with_log};
 use crate::harness::view::{Entry, View};
 
@@ -63,29 +62,21 @@ pub(super) fn a_leader_commits_with_a_majority(
                 "it commits entry {index} of the earlier term {term}, although no entry of the \
                  leader's current term is on a majority (Figure 8)"
             ),
-        ));
+        )
+        .in_field("commit_index"));
     }
-    let since = memory.leaders.get(&step.after().term).and_then(|leader| leader.has_since(index));
-    let reply = since.and_then(|since| servers.latest_reply(since, &holders));
-    let false_success = reply.and_then(|reply| unstored_entry(memory, step.after(), reply));
     let text = format!("it commits entry {index}, which is only in the log of {}", names(&holders));
     // A reply may also claim entries that the leader adds only later.
     let is_own_call = |it: Request| it.sender == step.server && is_from_a_leader(&it);
     let replier = servers.latest_reply(Duration::ZERO, &holders);
     let replier = replier.filter(|handler| handler.request().is_some_and(is_own_call));
-    Err(with_log(step, text).or_wrong_message(replier).or("raft-2b:14", false_success))
+    Err(with_log(step, text).in_field("commit_index").or_wrong_message(replier))
 }
 
-/// Blames a follower's handler if its request has the first entry that the follower lacks.
-fn unstored_entry(memory: &Memory, leader: &View, reply: &Step) -> Option<Broken> {
-    let follower = reply.after();
-    let index = follower.first_difference(leader);
-    if follower.term > leader.term || follower.term_at(index - 1) != leader.term_at(index - 1) {
-        return None;
-    }
-    let command = (memory.find_command)((index, leader.term_at(index)?))?;
-    let text = format!("this handler gets entry {index}, and replies without storing it");
-    reply.request_contains(&command)?.then(|| reply.broke(text))
+/// Decides by the method's name.
+fn is_from_a_leader(request: &Request) -> bool {
+    let method = request.method.to_lowercase();
+    ["append", "heartbeat", "snapshot"].iter().any(|word| method.contains(word))
 }
 
 /// A follower may also find out by itself that an entry is safe.
@@ -102,7 +93,7 @@ pub(super) fn a_follower_commits_what_is_committed(
         return Ok(());
     }
     let text = format!("it commits entry {index} of term {term}, which no leader has committed");
-    Err(with_log(step, text).or_wrong_request())
+    Err(with_log(step, text).in_field("commit_index").or_wrong_request())
 }
 
 fn is_within_the_log(step: &Step) -> Verdict {
@@ -112,7 +103,9 @@ fn is_within_the_log(step: &Step) -> Verdict {
     }
     let text =
         format!("its commit index is {}, but its log ends at {}", view.commit_index, view.last().0);
-    Err(lacks_entries(step, text))
+    // Either the log has shrunk, or the commit index has grown.
+    let has_grown = step.before().is_some_and(|before| before.commit_index < view.commit_index);
+    Err(lacks_entries(step, text).in_field(if has_grown { "commit_index" } else { "terms" }))
 }
 
 /// Returns a newly committed entry that contradicts an earlier commit, and the earlier entry's term.

@@ -14,13 +14,14 @@ pub(super) fn a_follower_enters_the_term(_: &Memory, step: &Step, _: &Servers) -
         return Ok(());
     }
     let text = format!("it accepts entry {index} of term {term}, but stays in term {}", after.term);
-    Err(or_wrong_request(step, with_log(step, text)))
+    Err(or_wrong_request(step, with_log(step, text).in_field("term")))
 }
 
 pub(super) fn a_snapshot_never_goes_back(_: &Memory, step: &Step, _: &Servers) -> Verdict {
     match step.change().map(|(before, after)| (before.snapshot_index, after.snapshot_index)) {
         Some((before, after)) if after < before => {
-            Err(with_log(step, format!("its snapshot goes back from index {before} to {after}")))
+            let text = format!("its snapshot goes back from index {before} to {after}");
+            Err(with_log(step, text).in_field("snapshot_index"))
         }
         _ => Ok(()),
     }
@@ -40,7 +41,7 @@ pub(super) fn a_snapshot_has_the_term_of_its_entry(
     );
     // The service's own snapshot ends with an entry that the server has committed.
     let is_sent = step.change().is_some_and(|(before, _)| index > before.commit_index);
-    let broken = with_log(step, text);
+    let broken = with_log(step, text).in_field("snapshot_term");
     Err(if is_sent { broken.or_wrong_request() } else { broken })
 }
 
@@ -80,6 +81,7 @@ pub(super) fn entries_survive_a_restart(memory: &Memory, step: &Step, _: &Server
     }
     Err(confirmed
         .broke(format!("it restarts without entry {index} of term {term}, which it has confirmed"))
+        .in_field("terms")
         .with_fact("after the restart", format!("{after:?}")))
 }
 

@@ -9,7 +9,8 @@ use crate::harness::view::View;
 pub(super) fn a_term_never_falls(_: &Memory, step: &Step, _: &Servers) -> Verdict {
     match step.change() {
         Some((before, after)) if after.term < before.term => {
-            Err(step.broke(format!("its term falls from {} to {}", before.term, after.term)))
+            let text = format!("its term falls from {} to {}", before.term, after.term);
+            Err(step.broke(text).in_field("term"))
         }
         _ => Ok(()),
     }
@@ -33,6 +34,7 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
         .broke(format!(
             "it restarts without its vote for S{candidate} in term {term}, which others know of"
         ))
+        .in_field("voted_for")
         .with_fact("after the restart", format!("{after:?}")))
 }
 
@@ -50,7 +52,7 @@ pub(super) fn a_voter_enters_the_term(memory: &Memory, step: &Step, servers: &Se
     let Some(vote) = guilty else { return Ok(()) };
     let term = vote.after().term;
     let text = format!("it votes for a candidate of a later term, but stays in term {term}");
-    Err(vote.broke(text).or_wrong_request())
+    Err(vote.broke(text).in_field("term").or_wrong_request())
 }
 
 pub(super) fn a_vote_stays(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
@@ -63,7 +65,8 @@ pub(super) fn a_vote_stays(memory: &Memory, step: &Step, _: &Servers) -> Verdict
     if after.term != term || after.voted_for.is_some() || may_forget(memory, after, candidate) {
         return Ok(());
     }
-    Err(step.broke(format!("it takes back its vote for S{candidate}, but stays in term {term}")))
+    let text = format!("it takes back its vote for S{candidate}, but stays in term {term}");
+    Err(step.broke(text).in_field("voted_for"))
 }
 
 /// Returns whether a server can do no harm without its vote: another candidate has won, or its
@@ -87,12 +90,13 @@ pub(super) fn a_server_votes_once(memory: &Memory, step: &Step, _: &Servers) -> 
     {
         return Ok(());
     }
-    Err(match cleared {
+    let broken = match cleared {
         Some(cleared) => cleared.broke(format!(
             "it takes back its vote for S{candidate} in term {term}, and later votes for S{second}"
         )),
         None => step.broke(format!("it votes for S{second} in term {term}, after S{candidate}")),
-    })
+    };
+    Err(broken.in_field("voted_for"))
 }
 
 pub(super) fn a_vote_is_for_a_candidate_of_its_term(
@@ -111,7 +115,7 @@ pub(super) fn a_vote_is_for_a_candidate_of_its_term(
         "it votes in term {} for S{candidate}, which has never been in this term",
         after.term
     );
-    Err(step.broke(text).or_wrong_request())
+    Err(step.broke(text).in_field("voted_for").or_wrong_request())
 }
 
 /// A candidate may repeat its request with its present log, so its newest log in the term counts.
@@ -139,7 +143,7 @@ pub(super) fn a_vote_is_for_a_log_as_new(
          S{candidate} ends with entry {index} of term {term}",
         after.term
     );
-    Err(with_log(step, text).or_wrong_request())
+    Err(with_log(step, text).in_field("voted_for").or_wrong_request())
 }
 
 /// One step may hide a whole election, so the leader is wrong only if it lacks the votes.
@@ -152,10 +156,12 @@ pub(super) fn a_leader_steps_down_in_a_later_term(
     if !before.is_leader || a_leader_has_a_majority(memory, step, servers).is_ok() {
         return Ok(());
     }
-    Err(step.broke(format!(
+    let text = format!(
         "it, the leader of term {}, enters term {} and still leads",
         before.term, after.term
-    )))
+    );
+    // The missing write of the role belongs beside that of the term.
+    Err(step.broke(text).in_field("term"))
 }
 
 pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Servers) -> Verdict {
@@ -179,10 +185,6 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
     }
     let candidacy = memory.servers[me].candidacies.get(&term);
     let reply = candidacy.and_then(|candidacy| servers.latest_reply(candidacy.time(), &voters));
-    let is_behind = reply.is_some_and(|reply| reply.after().term < term);
-    let false_vote = reply
-        .filter(|reply| is_behind || reply.after().voted_for.is_none())
-        .map(|reply| reply.broke("this handler may have granted a vote that it has not stored"));
     let broken = step.broke(if voters.is_empty() {
         format!("it leads term {term}, in which nobody has voted for it")
     } else {
@@ -191,6 +193,6 @@ pub(super) fn a_leader_has_a_majority(memory: &Memory, step: &Step, servers: &Se
     });
     // A server that wins in the step that begins its election has had no reply.
     let has_waited = step.before().is_some_and(|before| before.term == term);
-    let broken = if has_waited { broken.or_wrong_message(reply) } else { broken };
-    Err(broken.or(if is_behind { "raft-2a:4" } else { "raft-2a:2" }, false_vote))
+    let broken = broken.in_field("is_leader");
+    Err(if has_waited { broken.or_wrong_message(reply) } else { broken })
 }
