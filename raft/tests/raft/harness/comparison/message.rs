@@ -107,6 +107,7 @@ fn rpc_of(request: &Request, fields: &[(String, &Json)]) -> Option<Rpc> {
     let method = method(request).to_lowercase().replace('_', "");
     // A flag or a variant may mark a pre-vote, and an offset a piece of a snapshot.
     let is_marked = fields.iter().any(|(name, value)| match value {
+        _ if name.contains('.') && name.starts_with(char::is_uppercase) => true,
         Json::Bool(is_set) => *is_set || !name.contains("pre"),
         Json::String(_) => method.contains("vote"),
         _ => name.contains("offset"),

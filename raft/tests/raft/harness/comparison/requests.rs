@@ -23,15 +23,19 @@ impl Comparison {
     pub(super) fn check_request(&mut self, call: &Request, request: &Message) -> Verdict {
         let sender = &self.servers[call.sender];
         let Some((rpc, term)) = request.rpc.zip(value(&request.term)) else { return Ok(()) };
-        let Some(now) = sender.view().filter(|_| term >= sender.seen_from_term) else {
+        let at_sending = sender.steps.iter().rfind(|step| step.time() <= call.time());
+        let Some(at_sending) = at_sending.filter(|_| term >= sender.seen_from_term) else {
             return Ok(());
         };
-        let mut closest = (Mismatch::Term, now);
-        let views = sender.steps.iter().rev().map(|step| step.after());
-        for view in views.take_while(|view| view.term >= term) {
+        let mut closest = (Mismatch::Term, at_sending.after());
+        for step in sender.steps.iter().rev().take_while(|step| step.after().term >= term) {
+            let view = step.after();
             match mismatch(view, call.sender, request) {
                 None => return self.check_commit_is_sent(call, request),
-                Some(mismatch) if mismatch > closest.0 => closest = (mismatch, view),
+                // The report states the time of sending, so it must not quote a later view.
+                Some(mismatch) if mismatch > closest.0 && step.time() <= call.time() => {
+                    closest = (mismatch, view)
+                }
                 Some(_) => {}
             }
         }
