@@ -363,11 +363,13 @@ fn a_short_wait_for_a_lock_gets_no_advice() {
 }
 
 #[test]
-fn a_long_wait_for_a_lock_gets_advice_below_the_message() {
+fn a_long_wait_for_a_lock_names_its_holder_below_the_message() {
     fn body(_: &Context) {
         fails_during_lock_wait(2000);
     }
-    assert_lines(&report!(body), &["no leader", "holds a lock", "release the lock before"]);
+    let report = report!(body);
+    assert_lines(&report, &["no leader", "holds a lock"]);
+    assert!(!report.contains("release the lock"), "a holder may sleep by design: {report}");
 }
 
 #[test]
