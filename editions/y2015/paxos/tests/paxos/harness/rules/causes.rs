@@ -70,8 +70,10 @@ pub(in crate::harness) fn find_cause(
     for (before, after) in changes(step) {
         let seq = after.seq;
         let Some(past) = memory.get(&seq) else { continue };
-        if let Some(free) = past.frees.iter().find(|free| begins_again(past, free, step)) {
-            return Some(("paxos:6", wrong_free(free, seq, logs)));
+        for free in &past.frees {
+            if let Some(again) = first_step_after(past, free, step) {
+                return Some(("paxos:6", wrong_free(free, again, seq, logs)));
+            }
         }
         let new = new_vote(step, before, after);
         let mut all = Vec::from_iter(votes(memory, seq).chain(&past.late_votes).chain(&new));
@@ -96,18 +98,22 @@ pub(in crate::harness) fn find_cause(
     None
 }
 
-/// Returns whether a peer takes part in an instance after the instance has left its view. Only then
-/// was it certainly freed, because a view may omit decided instances.
-fn begins_again(past: &Past, free: &Step, current: &Step) -> bool {
+/// Returns the first step in which a peer takes part in an instance after the instance has left its
+/// view. Only then was it certainly freed, because a view may omit decided instances.
+fn first_step_after<'a>(past: &'a Past, free: &Step, current: &'a Step) -> Option<&'a Step> {
     let promises = past.promises.iter().map(|(_, step)| step);
     let votes = past.votes.iter().map(|vote| &vote.step);
-    let mut steps = promises.chain(votes).chain([current]);
-    steps.any(|step| step.server == free.server && step.time() > free.time())
+    let steps = promises.chain(votes).chain([current]);
+    let later = steps.filter(|step| step.server == free.server && step.time() > free.time());
+    later.min_by_key(|step| step.time())
 }
 
-fn wrong_free(free: &Step, seq: u64, logs: &[CallLog]) -> Broken {
+/// If all peers were done, the peer was right to free the instance. Then its return is the mistake.
+fn wrong_free(free: &Step, again: &Step, seq: u64, logs: &[CallLog]) -> Broken {
     let Some(peer) = logs.iter().position(|log| !log.was_done(seq, free.time())) else {
-        return broke(free, seq, "it frees its state, and later treats the instance as a new one");
+        let seconds = free.time().as_secs_f64();
+        let text = format!("it begins anew, although it has freed the instance at {seconds:.3} s");
+        return broke(again, seq, &text);
     };
     let text = format!("it frees its state, although S{peer} has not called done({seq})");
     // A peer knows only from messages what the others have called.
