@@ -227,7 +227,9 @@ fn check_balance(before: &Config, after: &Config) -> Result<(), String> {
     for (shard, owner) in after.shards.iter().enumerate() {
         let is_known = if n == 0 { *owner == 0 } else { after.groups.contains_key(owner) };
         if !is_known {
-            return Err(format!("rule 3: shard {shard} belongs to {owner}, which is not a group"));
+            return Err(format!(
+                "rule 3: shard {shard} belongs to {owner}, which is not a present group"
+            ));
         }
     }
     if n == 0 {

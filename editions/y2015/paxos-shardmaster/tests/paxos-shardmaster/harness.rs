@@ -113,7 +113,7 @@ pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Con
         Vec::from_iter(config.groups.keys().copied()),
         groups,
         WrongResult { index: config.num },
-        "the groups in configuration {}, which query(None) returned (rule 5)",
+        "the groups in configuration {}, which query(None) returned",
         config.num
     );
     let owned = |gid: &u64| config.shards.iter().filter(|&owner| owner == gid).count();

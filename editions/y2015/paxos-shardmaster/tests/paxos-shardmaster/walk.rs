@@ -53,12 +53,16 @@ fn moved(before: &Config, next: &Config) -> Vec<usize> {
 fn check_moves(before: &Config, next: &Config) {
     let moves = moved(before, next).len();
     let fewest = fewest_moves(before, next);
-    let rule = if moves > fewest { 3 } else { 2 };
+    let (rule, demand) = if next.groups.is_empty() {
+        (9, "without a group all must have gid 0".to_owned())
+    } else {
+        (if moves > fewest { 3 } else { 2 }, format!("even shares need {fewest}"))
+    };
     ensure!(
         moves == fewest,
         WrongResult { index: next.num, expected: fewest, found: moves },
-        "configuration {} breaks rule {rule}: it moves {moves} of the shards, and even shares \
-         need {fewest}\nbefore {before:?}\nafter  {next:?}",
+        "configuration {} breaks rule {rule}: it moves {moves} of the shards, and {demand}\n\
+         before {before:?}\nafter  {next:?}",
         next.num
     );
 }
@@ -130,7 +134,7 @@ fn balance_X() {
             ensure!(
                 next.groups.keys().eq(&present),
                 WrongResult { index: next.num, expected: present, found: next },
-                "wrong groups in {next:?}, expected {present:?} (rule 5)"
+                "wrong groups in {next:?}, expected {present:?}"
             );
             if !makes_sense {
                 ensure!(

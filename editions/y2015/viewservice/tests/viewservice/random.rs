@@ -52,6 +52,11 @@ impl Checker {
             );
             return;
         }
+        ensure!(
+            !primary.is_empty(),
+            Violation { index: *viewnum },
+            "view {viewnum} has no primary (rule 9)"
+        );
         if before.viewnum > 0 {
             let last = before.viewnum;
             ensure!(
@@ -74,11 +79,6 @@ impl Checker {
             primary != backup,
             Violation { index: *viewnum, found: primary },
             "in view {viewnum}, {primary:?} is its own backup (rule 9)"
-        );
-        ensure!(
-            !primary.is_empty(),
-            Violation { index: *viewnum },
-            "view {viewnum} has no primary (rule 9)"
         );
         *self = Checker { view, is_confirmed: false };
     }
