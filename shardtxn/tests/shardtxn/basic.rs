@@ -101,8 +101,8 @@ fn put_get_isolation_T() {
                         read.get(&a),
                         read.get(&b),
                         WrongResult { key: a, writes: client.describe_writes(&[&a, &b]) },
-                        "multi_get sees only a part of a multi_put that gives {a:?} and {b:?} the \
-                         same value; the value of {a:?}"
+                        "multi_get returns different values, although each multi_put gives {a:?} \
+                         and {b:?} the same one; the value of {a:?}"
                     );
                 }
             }

@@ -118,7 +118,7 @@ fn stale_refusals_X() {
         client.connect(h.all());
         put.join();
         ctx.explain(
-            "the last put had the right version, and at first reached only a replaced leader",
+            "the last put had the right version, and for 2 s its client could reach only a minority",
         );
         client.check("k", "third", version + 1);
     });

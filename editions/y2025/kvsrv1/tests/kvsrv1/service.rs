@@ -96,7 +96,7 @@ fn unreliable_net_2() {
         ensure!(
             is_any_unclear,
             WrongResult { key: "k", expected: KvError::Maybe },
-            "no put returned {}, although messages were lost",
+            "no put returned {}, although the network is unreliable",
             KvError::Maybe
         );
     });

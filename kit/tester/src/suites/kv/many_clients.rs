@@ -49,11 +49,10 @@ pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
         // The send fails if the test has failed, because then the receiver is gone.
         let _ = replied.send(());
     });
-    let hint = "perhaps the retries arrive faster than the servers execute them";
     for waiting in (1..=CLIENT_COUNT).rev() {
         ensure!(
             replies.recv_timeout(REPLY_TIMEOUT).is_ok(),
-            NoProgress { waiting: "the reply to a put", hint },
+            NoProgress { waiting: "the reply to a put" },
             "{waiting} of {CLIENT_COUNT} clients wait, and none has got a reply for {REPLY_TIMEOUT:?}"
         );
     }

@@ -25,12 +25,12 @@ pub fn check_certain_results<N: Node, C: Clerk>(server: &Cluster<N>, client: &Cl
         client.put("missing", "b", 1),
         Err(KvError::NoKey),
         WrongResult { key: "missing" },
-        "a repeated put of a key that does not exist, so no copy can have taken effect"
+        "put(\"missing\", \"b\", 1) of a key that does not exist, so it cannot have taken effect"
     );
     lose(Kind::LostRequests);
     for (expected, put) in [
-        (Ok(()), "a repeated put whose only copy that arrived had the right version"),
-        (Err(KvError::WrongVersion), "a put with an old version, whose first request was answered"),
+        (Ok(()), "a put with the right version, while the test drops only requests"),
+        (Err(KvError::WrongVersion), "a put with an old version"),
     ] {
         let before = server.rpc_count(0);
         let result = client.put("k", "b", 1);

@@ -79,7 +79,7 @@ impl<N: Node> WaitingCalls<'_, N> {
             call
         });
         self.reset_filter();
-        let what = "a call that had waited at a deposed leader";
+        let what = "a write and a read after a change of leader";
         wait_for(what, CALL_TIMEOUT, || call.is_finished().then_some(()));
         call.join();
     }
