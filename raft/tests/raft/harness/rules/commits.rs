@@ -40,11 +40,27 @@ pub(super) fn commits_agree(memory: &Memory, step: &Step, servers: &Servers) -> 
     Err(with_first_commit(memory, broken, index))
 }
 
-/// Adds the step that first committed an index to a report.
+/// Adds the step that first committed an index to a report, and those that have lost this entry.
 pub(super) fn with_first_commit(memory: &Memory, broken: Broken, index: u64) -> Broken {
     let Some((last, step)) = memory.commit_steps.range(index..).next() else { return broken };
     let text = format!("commits up to entry {last} in term {}", step.after().term);
-    broken.with_step(step, &text)
+    let term = memory.committed_at(index).unwrap_or(0);
+    with_losses(memory, broken.with_step(step, &text), (index, term))
+}
+
+/// Adds the last restart or truncation in which each server has lost an entry.
+fn with_losses(memory: &Memory, mut broken: Broken, entry @ (index, _): Entry) -> Broken {
+    for server in 0..memory.servers.len() {
+        let loses = |step: &&Step| {
+            let had_entry = step.before().is_some_and(|before| before.has(entry));
+            step.server == server && had_entry && !step.after().has(entry)
+        };
+        if let Some(step) = memory.losses.iter().rfind(loses) {
+            let verb = if step.kind == Kind::Start { "restarts without" } else { "removes" };
+            broken = broken.with_step(step, &format!("{verb} entry {index}"));
+        }
+    }
+    broken
 }
 
 pub(super) fn a_leader_commits_with_a_majority(
