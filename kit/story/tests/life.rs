@@ -570,3 +570,67 @@ fn a_server_that_lags_shows_what_it_has_saved_and_what_it_rejects() {
     assert!(!story::Progress::explains(&finding));
     run.assert_shows(&finding, &["2 of ", "saved: state=[]", "S0 → S1 Copy index=2 ⇒ false"]);
 }
+
+#[test]
+fn a_put_without_any_reply_is_shown_with_its_clerks_result() {
+    let mut run = TraceBuilder::new();
+    run.operation(0, "precious", "");
+    run.begin_operation("missing", "b");
+    for kind in ["call", "send", "request"] {
+        let text = r#"Db.Ask {"name":"missing"}"#;
+        run.add(None, json!({"kind": kind, "message": 1, "call": 1, "to": 0, "text": text}));
+    }
+    run.add(None, json!({"kind": "return", "message": 1, "has_reply": false}));
+    run.add(None, json!({"kind": "rejected"}));
+    run.add(None, json!({"kind": "result", "text": "Maybe"}));
+    run.add(None, json!({"kind": "failure"}));
+    let finding = Finding::new(FailureKind::WrongResult).key("missing");
+    run.assert_shows(&finding, &[r#"the history of "missing""#, "an operation ⇒ Maybe"]);
+}
+
+#[test]
+fn a_duplicate_of_an_old_write_is_shown_if_it_follows_the_last_read() {
+    let mut run = TraceBuilder::new();
+    // `call` numbers its message by the time, and the first call of the operation takes 6 events.
+    let old_call = run.t + 9_000_000;
+    run.operation(0, "ancient", "");
+    for n in 0..30 {
+        run.operation(0, &format!("<{n}>"), "");
+    }
+    run.operation(0, "", "<29>");
+    let reply = r#"{"status":"Fine","data":""}"#;
+    for kind in ["deliver", "response"] {
+        run.add(Some(0), json!({"kind": kind, "of": 77, "call": old_call, "text": reply}));
+    }
+    run.operation(0, "", "");
+    let finding = Finding::new(FailureKind::WrongHistory).key("k");
+    run.assert_shows(&finding, &[r#""ancient""#, "the network's duplicate"]);
+}
+
+#[test]
+fn the_requests_of_clients_come_before_the_calls_between_peers() {
+    let mut run = TraceBuilder::new();
+    for gid in 41..=71 {
+        run.call(None, 0, &format!(r#"Db.Join {{"gid":{gid}}}"#), "true");
+    }
+    for round in 0..40 {
+        run.call(Some(0), 1, &format!(r#"Log.Vote{round} {{"num":2}}"#), "true");
+    }
+    run.call(None, 0, r#"Db.Query {"num":2}"#, r#"{"num":1}"#);
+    let finding = Finding::new(FailureKind::WrongResult).expected(2).found(1);
+    run.assert_shows(&finding, &["Join gid=70", "Join gid=71"]);
+}
+
+#[test]
+fn an_applier_that_panics_is_shown_with_the_requests_that_wait() {
+    let mut run = TraceBuilder::new();
+    for kind in ["call", "send", "request"] {
+        let text = r#"Db.Query {"num":13}"#;
+        run.add(None, json!({"kind": kind, "message": 1, "call": 1, "to": 0, "text": text}));
+    }
+    run.add(Some(0), json!({"kind": "deliver", "of": 5, "call": 1}));
+    run.state(0, 6, "S { applied: 1 }");
+    run.state(0, 6, "S { applied: 2 }");
+    run.add(Some(0), json!({"kind": "failure", "of": 6}));
+    run.assert_shows(&Finding::new(FailureKind::Panic), &["Query num=13", "panics"]);
+}

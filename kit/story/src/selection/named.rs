@@ -11,7 +11,6 @@ use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party, ServerChange};
 use crate::text::changes::last_field;
 use crate::text::heuristics::{self, Counter};
 use crate::text::payload;
-use crate::text::rejections::refusal;
 
 /// A command changes a few fields of a replica, but a snapshot may change all.
 const MAX_REPLICA_CHANGES: usize = 4;
@@ -92,11 +91,9 @@ impl Named {
 
     /// Adds the last requests for a key that were not rejected, of the operation that began then.
     fn add_requests(&mut self, run: &Run, start: u64, key: &str) {
-        let mut requests = Vec::from_iter(before(run, usize::MAX));
-        requests.retain(|&it| run[it].kind == Kind::Arrival && run[it].is_client_call());
+        let mut requests = Vec::from_iter(evidence::client_requests(run));
         requests.retain(|&it| run.operation_of(it).is_some_and(|own| run[own].t == start));
         requests.retain(|&it| payload::mentions(&run[it].text, key));
-        requests.retain(|&it| run[it].reply.as_deref().and_then(refusal).is_none());
         self.steps.extend(requests.into_iter().take(MAX_WRITE_REQUESTS));
     }
 
@@ -139,6 +136,10 @@ impl Named {
             self.add_differing_field(run, breach);
         } else if breach.related.is_empty() && run[wrong].kind != Kind::Restart {
             self.add_writers(run, breach, wrong);
+        } else if breach.index.is_some() && self.marked.is_some() {
+            // For example, a late `Decide` lowers `min`, and the next request revives an instance.
+            let previous = before(run, wrong).find(|&it| run[it].changes_of(id).count() > 0);
+            self.steps.extend(previous.filter(|&it| run[it].is_stale()));
         }
     }
 
@@ -176,7 +177,8 @@ impl Named {
         }
     }
 
-    /// Adds the step that panics, and the last change and restart of its server.
+    /// Adds the step that panics, and the last change and restart of its server. If that step is not
+    /// a client's request, adds those that wait: an applier may panic on one of their commands.
     fn add_panic(&mut self, run: &Run) {
         self.marked = before(run, usize::MAX).find(|&it| run[it].is_panic());
         let Some(panic) = self.marked else { return };
@@ -187,6 +189,11 @@ impl Named {
         if let Some(id) = run[panic].party.server() {
             let change = before(run, usize::MAX).find(|&it| run[it].changes_of(id).count() > 0);
             self.steps.extend(change.into_iter().chain(last_restart(run, id)));
+            if !run[panic].is_client_call() {
+                let waiting = evidence::client_requests(run)
+                    .filter(|&it| run[it].reply.is_none() && !run[it].is_lost());
+                self.steps.extend(waiting.take(evidence::MAX_CLIENT_REQUESTS));
+            }
             self.is_complete = change.is_some();
         } else if writer.is_some() {
             self.is_complete = true;
