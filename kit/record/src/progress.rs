@@ -49,6 +49,14 @@ pub struct Stretch {
     pub fields: Vec<Field>,
     /// Sentences about the other threads that are stuck, or have ended.
     pub threads: Vec<String>,
+    /// If the chain ends at a blocked thread: a sentence about it that needs no context.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub chain_end: Option<String>,
+    /// If the failure is a cost: a sentence that quotes the longest field of the servers.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub longest_field: Option<String>,
 }
 
 /// The calls of one method from one caller to one server. In a service, the caller and the server
@@ -88,6 +96,10 @@ pub struct Link {
     #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub last_outcomes: Vec<(Option<u64>, String)>,
+    /// If these calls succeed and do not explain the failure: a typical reply, for a single line.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub routine_reply: Option<String>,
     /// The number of calls that have returned without a reply.
     pub failed: u64,
     /// The other callers and servers whose calls of this method mostly get the same kind of reply.

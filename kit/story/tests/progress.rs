@@ -188,11 +188,11 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         run.add_on(server, 30, What::Alive { operation: "recv", since: Some(since), holder: None });
     }
     let expected = [
-        "S2: a thread has waited 6.00 s in recv at a.rs:30",
-        "S3: a thread that was started at a.rs:1 has ended",
         "at 0.00 s, S0 restarts",
         "no calls, apart from any to an unreachable server",
         "at 10.00 s, S2: commit=2, applied=1",
+        "S2: a thread has waited 6.00 s in recv at a.rs:30",
+        "S3: a thread that was started at a.rs:1 has ended",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -326,7 +326,7 @@ fn a_server_that_has_applied_everything_has_only_idle_threads() {
         run.now = 10_000 * MS;
         run.state(2, 1, state);
         run.add_on(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
-        assert_eq!(run.lines()[0].ends_with("waited 10.00 s in wait at a.rs:30"), is_named);
+        assert_eq!(run.report().contains("waited 10.00 s in wait at a.rs:30"), is_named);
     }
 }
 
@@ -570,8 +570,7 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         "groups: S0 S1 g-1, S2 S3 g-2",
         "at 10.00 s, S0: config=2, shards[1]=going",
         "calls since 5.00 s, with the last replies:",
-        "11× test → g-1 Get 1",
-        "  ⇒ S0: false; sent at a.rs:9",
+        "11× test → g-1 Get ⇒ false",
         "11× S0 S1 of g-1 → g-2 Push shard=1",
         "  ⇒ S2: false; sent at a.rs:7",
     ];
@@ -656,7 +655,7 @@ fn a_state_that_is_too_large_comes_with_its_contents() {
         run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
         let text = run.report();
         let line = r#"the longest field is on S1: replies=["an old reply", "#;
-        assert_eq!(text.contains(line), is_shown, "{text}");
+        assert_eq!(text.find(line) > text.find("at 10.00 s"), is_shown, "{text}");
     }
 }
 
@@ -1024,4 +1023,82 @@ fn the_last_call_of_a_client_does_not_stand_for_those_of_others() {
         _ => {}
     });
     assert!(text.contains("test → S1: last Put at 1.00 s"), "{text}");
+}
+
+#[test]
+fn polls_take_one_line_and_the_fields_that_differ_follow_the_refused_calls() {
+    let text = stuck_service(|run| {
+        run.call([2, 0], "Ctl.Ask", "3", Some("2"));
+        run.state(1, 40, "S { limit: 5, num: 1 }");
+        run.state(3, 40, "S { limit: 5, num: 2 }");
+    });
+    let polls = Vec::from_iter(text.lines().filter(|line| line.contains("→ config Ask")));
+    assert_eq!(polls, ["51× S2 of a → config Ask and similar ⇒ 2"], "{text}");
+    assert!(text.find("limit=5") < text.find("calls since"), "{text}");
+    let end = "⇒ S1: false; sent at a.rs:9\nat 10.00 s  S1  S3\n  num       1   2";
+    assert!(text.ends_with(end), "{text}");
+}
+
+#[test]
+fn a_blocked_thread_ends_the_report_and_folds_only_the_calls_that_succeed() {
+    let mut run = FakeRun::new();
+    for _ in 0..100 {
+        run.now += 100 * MS;
+        run.call([0, 1], "R.Append", r#"{"prev":7}"#, Some(r#"{"term":4,"ok":true}"#));
+        run.call([0, 2], "R.Append", r#"{"prev":5}"#, Some(r#"{"term":4,"ok":false}"#));
+    }
+    run.state(2, 40, "S { applied: 1 }");
+    run.add_on(2, 60, What::Alive { operation: "Sender::send", since: Some(0), holder: None });
+    for server in [0, 1, 3] {
+        run.add_on(server, 30, What::Alive { operation: "sleep", since: None, holder: None });
+    }
+    let expected = [
+        "recent calls, counted since 0.00 s:",
+        "100× S0 → S1 Append, one per 100 ms ⇒ ok=true",
+        "100× S0 → S2 Append, one per 100 ms",
+        "  prev=5 ⇒ 100× term=4, ok=false",
+        "  sent at a.rs:7",
+        "at 10.00 s, S2: applied=1",
+        "S2: a thread has waited 10.00 s in Sender::send at a.rs:60",
+    ];
+    assert_eq!(run.lines(), expected);
+}
+
+#[test]
+fn a_long_report_repeats_the_end_of_its_wait_chain() {
+    for (field_count, is_repeated) in [(1, false), (20, true)] {
+        let mut run = FakeRun::new();
+        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.now = 10_000 * MS;
+        for server in 0..4 {
+            let fields = Vec::from_iter((0..field_count).map(|n| format!("f{n}: {server}")));
+            run.state(server, 40, &format!("S {{ {} }}", fields.join(", ")));
+            let holder = None;
+            run.add_on(server, 60, What::Alive { operation: "recv", since: Some(0), holder });
+        }
+        run.add(0, None, 9, What::Alive { operation: "lock", since: Some(0), holder: Some(12) });
+        let text = run.report();
+        let end = "S2: a thread has waited 10.00 s in recv at a.rs:60";
+        assert_eq!(text.ends_with(end), is_repeated, "{text}");
+    }
+}
+
+#[test]
+fn an_unanswered_call_has_the_reason_for_the_silence() {
+    for (to, has_route, reason) in [
+        (4, false, "this server has never been started"),
+        (3, false, "unreachable"),
+        (3, true, "lost or timed out"),
+    ] {
+        let text = stuck_service(|run| {
+            run.add_on(3, 7, What::Listen { to: Some(3) });
+            let (method, arguments) = ("Kv.Pull", "1");
+            run.add_on(1, 7, What::Route { end: 5, to });
+            run.add_on(1, 7, What::Call { message: 1, method, arguments });
+            run.add_on(1, 7, What::Send { call: 1, end: Some(5), to: has_route.then_some(to) });
+            run.add_on(1, 7, What::Request { call: 1, message: Some(1), method, arguments });
+            run.add_on(1, 7, What::Return { message: 1, reply: None });
+        });
+        assert!(text.contains(&format!("no reply ({reason})")), "{text}");
+    }
 }

@@ -60,6 +60,7 @@ pub(super) fn summarize(progress: &Progress) -> Stretch {
         StuckKind::StuckService => stuck_service(&mut sections),
         StuckKind::StuckPeers => stuck_peers(&mut sections),
     }
+    sections.fold_routine_calls();
     sections.period
 }
 

@@ -1,12 +1,13 @@
 //! Fills the sections of a stuck run's summary. `kinds.rs` says which of them a run has.
 
 use record::FailureKind;
-use record::progress::Stretch;
+use record::progress::{Link, Stretch};
 
 use super::operations::Operation;
 use super::wait_chains::WaitReporter;
 use super::{LONG_WAIT_NANOS, Progress};
 use crate::text::heuristics;
+use crate::text::rejections::refusal;
 use crate::text::state_table::Fields;
 
 pub(super) struct Sections<'a> {
@@ -42,6 +43,7 @@ impl<'a> Sections<'a> {
         let mut waits = WaitReporter { threads, loops, rpc_stats, end: *end, reported: vec![] };
         if let Some((thread, operation)) = self.followed {
             self.period.chain = waits.describe_chain(thread, operation);
+            self.period.chain_end = waits.describe_chain_end();
         }
         waits
     }
@@ -91,7 +93,7 @@ impl<'a> Sections<'a> {
         // With a limit of 0, as for a snapshot that is not allowed, a shorter field would not help.
         if finding.expected.as_deref() != Some("0") {
             let is_shown = |id| self.is_relevant(id) && !faults.is_down(id);
-            self.period.situation.extend(states.describe_longest_field(&is_shown));
+            self.period.longest_field = states.describe_longest_field(&is_shown);
         }
     }
 
@@ -117,7 +119,8 @@ impl<'a> Sections<'a> {
     pub(super) fn add_service_calls(&mut self) {
         let Progress { service_calls, faults, names, counted_since, .. } = self.progress;
         let client = self.followed.map(|(_, operation)| &operation.client);
-        let (links, retries) = service_calls.links(client, faults, names);
+        let (links, retries) =
+            service_calls.links(client, faults, names, self.progress.is_about_cost());
         self.period.counted_since = Some(*counted_since);
         self.period.links = links;
         self.progress.add_consensus_layer(&mut self.period, retries, client);
@@ -145,12 +148,30 @@ impl<'a> Sections<'a> {
         }
     }
 
+    /// Decides which successful calls get a single line. If the report has found nothing else, the
+    /// first call keeps its details, because a loop of successful calls may be the bug. In a stuck
+    /// run, so do the calls between peers: a heartbeat may show that the leader commits nothing.
+    pub(super) fn fold_routine_calls(&mut self) {
+        let Stretch { links, threads, longest_field, .. } = &mut self.period;
+        let has_finding = !threads.is_empty() || longest_field.is_some();
+        if !has_finding && let Some(first) = links.first_mut() {
+            first.routine_reply = None;
+        }
+        let has_clients = self.progress.threads.operations.has_clients;
+        if has_finding || has_clients && self.progress.is_about_cost() {
+            for link in links.iter_mut().filter(|link| link.last_outcomes.is_empty()) {
+                link.routine_reply = accepting_reply(link);
+            }
+        }
+    }
+
     /// If an operation has been timed, its steps replace the wait chain and the states.
     pub(super) fn prefer_slow_operation(&mut self) {
         // A limit for a single operation names its key.
         let is_single = self.progress.finding.key.is_some();
         if let Some(steps) = self.progress.profiler.describe(is_single) {
             self.period.chain = steps;
+            self.period.chain_end = None;
             self.period.fields.clear();
         }
     }
@@ -160,4 +181,14 @@ impl<'a> Sections<'a> {
     fn is_relevant(&self, server: u64) -> bool {
         self.followed.and_then(|(_, it)| it.peer).is_none_or(|awaited| awaited == server)
     }
+}
+
+/// Returns a link's most frequent reply, unless any is a rejection. A flag such as `success=true`
+/// stands for the whole reply.
+fn accepting_reply(link: &Link) -> Option<String> {
+    if link.replies.iter().any(|it| refusal(&it.fields.join(", ")).is_some()) {
+        return None;
+    }
+    let fields = &link.replies.first()?.fields;
+    Some(fields.iter().find(|it| it.ends_with("=true")).cloned().unwrap_or(fields.join(", ")))
 }

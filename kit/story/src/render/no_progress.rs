@@ -22,22 +22,24 @@ const MAX_EARLIER_CALLS: usize = 3;
 
 const MAX_SIMILAR_LINKS: usize = 4;
 
+/// With more lines after it, the wait chain leaves a terminal of 24 rows. A report then repeats its end.
+const MAX_LINES_AFTER_CHAIN: usize = 15;
+
 /// A link that is only named keeps a reply of up to this many bytes, such as `Err="NotReady"`.
 const MAX_BRIEF_REPLY_LEN: usize = 24;
 
 /// A name and its lines. Only the name is shown if the lines do not fit.
 type Block = (String, Vec<String>);
 
-/// Prints the sections, and so decides their order: the wait chain, the history, the other threads,
-/// the situation, the groups, and then the calls and the states. A service has these last two in the
-/// opposite order. Some reports end early, so a section that moves down may no longer be printed.
+/// Prints the sections in the order from context to finding, because a terminal shows only the end
+/// of a long report: the wait chain, the history, the situation, the calls and the states, and then
+/// the blocked threads and the longest field.
 pub(crate) fn lines(
     story: &Story,
     period: &Stretch,
     length: Length,
     annotate: Annotate,
 ) -> Vec<String> {
-    let max_lines = |core| if length == Length::Core { core } else { usize::MAX };
     let mut lines = Vec::new();
     for list in [&period.chain].into_iter().chain(&period.history) {
         lines.extend(bullets(&Vec::from_iter(list.iter().map(|sentence| annotate(sentence)))));
@@ -45,9 +47,7 @@ pub(crate) fn lines(
     if period.is_cycle && length == Length::Core {
         return lines;
     }
-    let groups = describe_groups(&story.names);
-    let threads = period.threads.iter().take(max_lines(THREAD_LINES));
-    for sentence in threads.chain(&period.situation).chain(&groups) {
+    for sentence in period.situation.iter().chain(&describe_groups(&story.names)) {
         lines.extend(paragraph("", &annotate(sentence)));
     }
     // The test waits for a killed server, or for the effect of a call. Calls and states explain
@@ -55,16 +55,57 @@ pub(crate) fn lines(
     if period.has_returned {
         return lines;
     }
-    let states = state_table::lines(&format!("at {}", fmt_secs(story.end)), &period.fields, length);
+    let heading = format!("at {}", fmt_secs(story.end));
     if let Some(since) = period.counted_since.filter(|_| !period.links.is_empty()) {
-        // A service's states are long, and the last screen must have the call that fails.
-        lines.extend(states);
+        let tables = state_table::tables(&heading, &period.fields, length);
+        lines.extend(tables.iter().flat_map(|[_, equal]| equal.clone()));
         lines.extend(service_lines(period, since, story.end, length, annotate));
+        lines.extend(tables.into_iter().flat_map(|[differing, _]| differing));
     } else {
-        lines.extend(call_lines(period, story.end, max_lines(CALL_LINES), annotate));
-        lines.extend(states);
+        lines.extend(call_lines(period, story.end, length, annotate));
+        lines.extend(state_table::lines(&heading, &period.fields, length));
+    }
+    let is_chain_far = lines.len() > bullets(&period.chain).len() + MAX_LINES_AFTER_CHAIN;
+    let chain_end = period.chain_end.iter().filter(|_| is_chain_far && period.threads.is_empty());
+    let max_threads = if length == Length::Core { THREAD_LINES } else { usize::MAX };
+    let threads = period.threads.iter().take(max_threads);
+    for sentence in chain_end.chain(threads).chain(&period.longest_field) {
+        lines.extend(paragraph("", &annotate(sentence)));
     }
     lines
+}
+
+/// Formats calls that succeed, with one line for each method and group of servers.
+fn routine_lines(links: &[&Link]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for (at, link) in links.iter().enumerate() {
+        let is_same = |it: &&&Link| (&it.method, &it.callee) == (&link.method, &link.callee);
+        if links[..at].iter().any(|it| is_same(&it)) {
+            continue;
+        }
+        let others: usize = links.iter().filter(is_same).map(|it| 1 + it.similar.len()).sum();
+        let similar = if others > 1 { " and similar" } else { "" };
+        let name = match &link.callee {
+            Some(callee) => {
+                format!("{}× {} → {callee} {}", link.requests.count, link.from, link.method)
+            }
+            None => link_name(link),
+        };
+        let reply = link.routine_reply.as_deref().unwrap_or_default();
+        let line = format!("{name}{similar}{} ⇒ {reply}", describe_interval(link));
+        let mut line = escaped(&line).into_owned();
+        if line.chars().count() > WIDTH {
+            let start = String::from_iter(line.chars().take(WIDTH - 2));
+            line = format!("{}..", &start[..start.rfind(' ').map_or(start.len(), |at| at + 1)]);
+        }
+        lines.push(line);
+    }
+    lines
+}
+
+/// Splits the links into those that get a single line, and the others.
+fn split_routine(period: &Stretch, length: Length) -> (Vec<&Link>, Vec<&Link>) {
+    period.links.iter().partition(|link| link.routine_reply.is_some() && length == Length::Core)
 }
 
 /// Formats the calls of a service, the most important one last.
@@ -94,13 +135,15 @@ fn service_lines(
         }
     }
     lines.extend(period.inside.iter().flat_map(|sentence| paragraph("", sentence)));
-    let shown = &period.links[..period.links.len().min(limit)];
+    let (routine, links) = split_routine(period, length);
+    let shown = &links[..links.len().min(limit)];
     let has_own = shown.iter().any(|link| !link.last_outcomes.is_empty());
     let replies = if has_own { ", with the last replies" } else { "" };
     let heading = format!("calls since {}{replies}{}:", fmt_secs(since), legend(shown));
     lines.extend(paragraph("", &heading));
-    if shown.len() < period.links.len() {
-        let methods = set(period.links[shown.len()..].iter().map(|link| link.method.as_str()));
+    lines.extend(routine_lines(&routine));
+    if shown.len() < links.len() {
+        let methods = set(links[shown.len()..].iter().map(|link| link.method.as_str()));
         let methods = Vec::from_iter(methods).join(", ");
         lines.extend(paragraph("", &format!("(not shown: more calls of {methods})")));
     }
@@ -164,7 +207,7 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     lines
 }
 
-fn heading(period: &Stretch) -> String {
+fn heading(period: &Stretch, detailed: &[&Link]) -> String {
     if let Some(since) = period.counted_since.map(fmt_secs)
         && period.links.is_empty()
     {
@@ -181,11 +224,11 @@ fn heading(period: &Stretch) -> String {
         ([], _) => {
             "no recent calls, apart from any to an unreachable server; the last ones:".to_owned()
         }
-        (links, _) => format!("recent calls, counted since {since}{}:", legend(links)),
+        _ => format!("recent calls, counted since {since}{}:", legend(detailed)),
     }
 }
 
-fn legend(links: &[Link]) -> &'static str {
+fn legend(links: &[&Link]) -> &'static str {
     let has_series = links.iter().any(|link| {
         let shows_replies = link.last_outcomes.is_empty();
         has_series(&link.requests) || shows_replies && link.replies.iter().any(has_series)
@@ -221,12 +264,15 @@ fn is_busiest(period: &Stretch, link: &Link) -> bool {
     busiest.is_some_and(|busiest| std::ptr::eq(busiest, link))
 }
 
-fn call_lines(period: &Stretch, end: u64, max_lines: usize, annotate: Annotate) -> Vec<String> {
-    let mut lines = vec![heading(period)];
+fn call_lines(period: &Stretch, end: u64, length: Length, annotate: Annotate) -> Vec<String> {
+    let max_lines = if length == Length::Core { CALL_LINES } else { usize::MAX };
+    let (routine, links) = split_routine(period, length);
+    let mut lines = vec![heading(period, &links)];
+    lines.extend(routine_lines(&routine));
     let mut blocks = Vec::new();
     let mut earlier = Vec::new();
     let mut site = String::new();
-    for link in &period.links {
+    for link in links {
         let is_named = blocks.len() < CALL_LINES.max(max_lines) / 2 + 1;
         let is_new = !earlier
             .iter()
@@ -247,7 +293,7 @@ fn call_lines(period: &Stretch, end: u64, max_lines: usize, annotate: Annotate) 
     let detailed = if max_lines == usize::MAX { max_lines } else { blocks.len().max(min) };
     for link in period.stopped.iter().take(max_lines / 2) {
         let name = stopped_name(period, link);
-        let lines = if blocks.len() < detailed {
+        let lines = if routine.is_empty() && blocks.len() < detailed {
             link_lines(&name, link, &mut site, annotate)
         } else {
             vec![]
@@ -294,13 +340,17 @@ fn format_route(from: &str, to: Option<u64>) -> String {
     to.map_or_else(|| from.to_owned(), |to| format!("{from} → S{to}"))
 }
 
-fn link_remarks(link: &Link, end: u64) -> String {
-    let mut text = String::new();
-    if link.requests.count >= MIN_LOOP_CALLS && link.interval > 0 {
-        let millis = link.interval as f64 / 1e6;
-        let digits = if millis < 10.0 { 3 } else { 0 };
-        text += &format!(", one per {millis:.digits$} ms");
+fn describe_interval(link: &Link) -> String {
+    if link.requests.count < MIN_LOOP_CALLS || link.interval == 0 {
+        return String::new();
     }
+    let millis = link.interval as f64 / 1e6;
+    let digits = if millis < 10.0 { 3 } else { 0 };
+    format!(", one per {millis:.digits$} ms")
+}
+
+fn link_remarks(link: &Link, end: u64) -> String {
+    let mut text = describe_interval(link);
     if link.last + LONG_WAIT_NANOS < end {
         text += &format!(", none after {}", fmt_secs(link.last));
     }

@@ -76,6 +76,12 @@ pub(crate) fn request_remarks(steps: &Steps, index: usize) -> Vec<String> {
         all.push(format!("after {server} was killed"));
     }
     match &step.call {
+        Some(_)
+            if step.kind == Kind::Loss
+                && step.party.server().is_some_and(|id| steps.listeners.lacks(id)) =>
+        {
+            all.push(format!("{} has not been started", step.party));
+        }
         Some(call) if step.kind == Kind::Loss => {
             let has_failed = call.returned.is_some_and(|(t, _)| t <= steps.end);
             all.push(
