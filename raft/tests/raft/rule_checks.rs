@@ -140,6 +140,7 @@ script!(a_rejection_confirms_no_entry: FIRST, "S0 T1 v0 L [1,1,1]; S2 gets3 T1; 
 script!(a_rival_grants_no_vote: "S0 T1 v0; S1 T1 v1; S0 T1 v0 L" => "S0 either obeys a wrong message, or breaks rule 3 of");
 script!(an_earlier_leader_is_accepted: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, "S1 T2 v1 L [1,1,2]; S1 T2 v1 [1,1,1]" => "\n    S1 is in term 2, but replaces entry 3");
 script!(a_locked_view_hides_a_wrong_commit: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3", SECOND, THIRD => "\n    S1 commits entry 3 of term 2", "S0 commits up to entry 3 in term 1");
+script!(a_restart_loses_a_committed_entry: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3; S0 restart T1 v0 [1,1]", SECOND, THIRD => "S1 commits entry 3 of term 2", "S0 restarts without entry 3");
 script!(a_follower_obeys_after_a_wrong_commit: FIRST, "S2 locked; S0 T1 v0 L [1,1,1] c3", SECOND, "S1 T2 v1 L [1,1,2]; S0 T2 [1,1,2] c3" => "\n    S0 removes the committed entry 3", "S0 commits up to entry 3");
 script!(a_follower_commits_a_stale_entry: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, THIRD, "S0 T2 [1,1,1] c3" => "\n    S0 commits entry 3 of term 1", "hint: its leader does not have");
 script!(a_deposed_leader_commits_alone: FIRST, "S0 T1 v0 L [1,1,1]", SECOND, THIRD, "S0 T1 v0 L [1,1,1] c3" => "S0 either obeys a wrong message, or breaks rule 5 of");
