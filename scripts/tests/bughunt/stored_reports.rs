@@ -7,12 +7,11 @@ const MAX_ROWS: usize = 36;
 
 /// The reports that are taller, and their rows.
 const EXCEPTIONS: &[(&str, usize)] = &[
-    ("raft/applier-stops", 41),
     ("raft/raft-2b:2-no-views", 40),
     ("raft/raft-2b:6-no-views", 44),
     ("raft/raft-2b:7-no-views", 46),
     ("raft/raft-2c:3-no-views", 45),
-    ("shardkv/shardkv:19", 49),
+    ("shardkv/shardkv:19", 47),
     ("shardkv/shardkv:7-no-views", 48),
     ("shardkv1/shardkv1:1-no-views", 37),
     ("shardkv1/shardkv1:2-no-views", 37),
