@@ -1086,7 +1086,7 @@ fn a_long_report_repeats_the_end_of_its_wait_chain() {
 #[test]
 fn an_unanswered_call_has_the_reason_for_the_silence() {
     for (to, has_route, reason) in [
-        (4, false, "this server has never been started"),
+        (4, false, "never started, or still in `make`"),
         (3, false, "unreachable"),
         (3, true, "lost or timed out"),
     ] {

@@ -62,12 +62,10 @@ pub(crate) fn has_parallel_reduces(output: &[String]) -> Verdict {
 }
 
 pub(crate) fn has_one_map_per_input(output: &[String]) -> Verdict {
-    let finding = finding!(WrongResult {
-        expected: ["a 8"],
-        found: output,
-        timed: true,
-        checks_timing: true
-    });
+    // Too many calls mean that a task was handed out again too early.
+    let checks_timing = matches!(output, [line] if line.strip_prefix("a ").and_then(|it| it.parse().ok()) > Some(8));
+    let finding =
+        finding!(WrongResult { expected: ["a 8"], found: output, timed: true, checks_timing });
     let message = format!(
         "the output counts the calls of Map for 8 inputs: expected [\"a 8\"], but found {output:?}"
     );

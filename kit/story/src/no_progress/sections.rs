@@ -160,7 +160,7 @@ impl<'a> Sections<'a> {
         let has_clients = self.progress.threads.operations.has_clients;
         if has_finding || has_clients && self.progress.is_about_cost() {
             for link in links.iter_mut().filter(|link| link.last_outcomes.is_empty()) {
-                link.routine_reply = accepting_reply(link);
+                link.routine_reply = accepting_reply(link, self.progress.end);
             }
         }
     }
@@ -183,9 +183,13 @@ impl<'a> Sections<'a> {
     }
 }
 
-/// Returns a link's most frequent reply, unless any is a rejection. A flag such as `success=true`
-/// stands for the whole reply.
-fn accepting_reply(link: &Link) -> Option<String> {
+/// Returns a link's most frequent reply, unless any is a rejection, most calls have none, or the
+/// calls have stopped. A flag such as `success=true` stands for the whole reply.
+fn accepting_reply(link: &Link, end: u64) -> Option<String> {
+    let answered: u64 = link.replies.iter().map(|it| it.count).sum();
+    if answered * 2 <= link.requests.count || link.last + LONG_WAIT_NANOS < end {
+        return None;
+    }
     if link.replies.iter().any(|it| refusal(&it.fields.join(", ")).is_some()) {
         return None;
     }

@@ -66,10 +66,10 @@ pub(crate) fn lines(
         lines.extend(state_table::lines(&heading, &period.fields, length));
     }
     let is_chain_far = lines.len() > bullets(&period.chain).len() + MAX_LINES_AFTER_CHAIN;
-    let chain_end = period.chain_end.iter().filter(|_| is_chain_far && period.threads.is_empty());
+    let chain_end = period.chain_end.iter().filter(|_| is_chain_far);
     let max_threads = if length == Length::Core { THREAD_LINES } else { usize::MAX };
     let threads = period.threads.iter().take(max_threads);
-    for sentence in chain_end.chain(threads).chain(&period.longest_field) {
+    for sentence in threads.chain(chain_end).chain(&period.longest_field) {
         lines.extend(paragraph("", &annotate(sentence)));
     }
     lines

@@ -80,7 +80,7 @@ pub(crate) fn request_remarks(steps: &Steps, index: usize) -> Vec<String> {
             if step.kind == Kind::Loss
                 && step.party.server().is_some_and(|id| steps.listeners.lacks(id)) =>
         {
-            all.push(format!("{} has not been started", step.party));
+            all.push(format!("{} is not running yet", step.party));
         }
         Some(call) if step.kind == Kind::Loss => {
             let has_failed = call.returned.is_some_and(|(t, _)| t <= steps.end);

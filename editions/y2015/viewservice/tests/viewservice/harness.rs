@@ -111,8 +111,12 @@ impl Harness {
         let wanted = View { viewnum, primary: primary.name.to_owned(), backup };
         let found = self.view();
         // A caller that passes the current number waits only for a change of the backup.
-        let is_late =
-            found.viewnum < viewnum || found.viewnum == viewnum && found.primary == primary.name;
+        let has_old_backup = found.backup.is_empty() != wanted.backup.is_empty();
+        let is_late = found.viewnum < viewnum
+            || found.viewnum == viewnum
+                && found.primary == primary.name
+                && found.backup != found.primary
+                && has_old_backup;
         ensure_eq!(
             found,
             wanted,
