@@ -1092,7 +1092,8 @@ fn an_unanswered_call_has_the_reason_for_the_silence() {
     ] {
         let text = stuck_service(|run| {
             run.add_on(3, 7, What::Listen { to: Some(3) });
-            let (method, arguments) = ("Kv.Pull", "1");
+            let method = "Kv.Pull";
+            let arguments = "1";
             run.add_on(1, 7, What::Route { end: 5, to });
             run.add_on(1, 7, What::Call { message: 1, method, arguments });
             run.add_on(1, 7, What::Send { call: 1, end: Some(5), to: has_route.then_some(to) });

@@ -122,7 +122,8 @@ impl Peer for Scripted {
 
 fn play(ctx: &Context, script: &str) {
     let servers = Arc::new(Mutex::new(Vec::new()));
-    let (made, results) = (Arc::clone(&servers), Arc::default());
+    let made = Arc::clone(&servers);
+    let results = Arc::default();
     let first_view = if script.contains("no view") { "locked" } else { "" };
     let make = Factory::new(move |setup, _| -> Arc<dyn Peer> {
         let view = Arc::new(Mutex::new(first_view.to_owned()));
