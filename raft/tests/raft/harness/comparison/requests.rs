@@ -34,7 +34,7 @@ impl Comparison {
                 None => return self.check_commit_is_sent(call, request),
                 // The report states the time of sending, so it must not quote a later view.
                 Some(mismatch) if mismatch > closest.0 && step.time() <= call.time() => {
-                    closest = (mismatch, view)
+                    closest = (mismatch, view);
                 }
                 Some(_) => {}
             }
