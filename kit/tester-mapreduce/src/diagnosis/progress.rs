@@ -183,11 +183,14 @@ impl Tasks<'_> {
     fn is_unrecorded(&self, attempt: &Attempt<'_>) -> Option<bool> {
         let is_own_call = |step: &Step| step.who == attempt.worker && step.call().is_some();
         let handed_out = self.journal.last(attempt.start, is_own_call)?;
-        // If the job's first task has not changed the state, `describe` may show only the phase.
-        let first = self.attempts.first()?;
-        let asks = |step: &Step| step.who == first.worker && step.call().is_some();
-        let states = self.steps[self.journal.last(first.start, asks)?].call()?.states;
-        states.filter(|(before, after)| before != after)?;
+        // `describe` may show only the phase, or only the map tasks.
+        let is_reduce = |it: &Attempt<'_>| matches!(it.task, Task::Reduce(_));
+        let first_of_phase = self.attempts.iter().find(|it| is_reduce(it) == is_reduce(attempt))?;
+        for first in [self.attempts.first()?, first_of_phase] {
+            let asks = |step: &Step| step.who == first.worker && step.call().is_some();
+            let states = self.steps[self.journal.last(first.start, asks)?].call()?.states;
+            states.filter(|(before, after)| before != after)?;
+        }
         let method = |index: usize| self.steps[index].call().map(|call| &call.method);
         let report = attempt.report?;
         let later = (report + 1..self.steps.len()).filter(|&it| is_own_call(&self.steps[it]));
