@@ -8,7 +8,7 @@ use bytes::Bytes;
 
 use crate::steps::{self, What};
 use crate::sync::Mutex;
-use crate::{trace, work};
+use crate::{sim, trace, work};
 
 crate::trace_events! {
     /// A server saves its Raft state and its snapshot. The fields are the new
@@ -153,7 +153,9 @@ impl Persister {
         snapshot: Option<Bytes>,
         append: impl FnOnce(&mut Vec<u8>),
     ) -> usize {
+        sim::current().inspect(|sim| sim.set_saving(true));
         let mut saved = self.saved.lock();
+        sim::current().inspect(|sim| sim.set_saving(false));
         assert!(
             kept <= saved.log.len(),
             "cannot keep {kept} bytes of a log of {} bytes",

@@ -52,7 +52,8 @@ impl Faults {
     /// processes.
     pub(super) fn sync_thread_faults(&self) {
         let is_needed = self.active().any(|active| active.fault.kind.affects_threads())
-            || self.0.workload.with(|workload| workload.is_some());
+            || self.0.workload.with(|workload| workload.is_some())
+            || self.0.witness.with(|watch| watch.is_some());
         let faults = self.clone();
         stall::set(
             is_needed.then(|| Arc::new(move |stop: &Stop| faults.stall_duration(stop)) as _),
@@ -97,7 +98,7 @@ impl Faults {
         });
         let injected =
             self.visit_point(Point::Stop(stop)).map(|injection| injection.max_duration());
-        times.chain(injected).max().unwrap_or_default()
+        times.chain(injected).chain(self.watch_stop(stop)).max().unwrap_or_default()
     }
 
     /// Returns whether a pause applies to this thread. Among clients, it takes the first to call.

@@ -1,10 +1,14 @@
 //! Tests that crash a server during a disk write or after a reply, while clients append to a key.
 
+use std::sync::Arc;
+
 use labrt::thread::sleep;
-use tester::Context;
-use tester::faults::{Crashes, Kind, Parties};
+use labrt::time::Duration;
+use tester::faults::{Crashes, Kind, Parties, Walk};
 use tester::kv::check_concurrent_appends;
-use tester::sharded::y2015::{SERVERS, ms};
+use tester::scenario::test_cases;
+use tester::sharded::y2015::{Command, SERVERS, ms};
+use tester::{Context, Helper};
 
 use crate::harness::{Harness, Loss, MakeServer, Servers, Storage, reference};
 use crate::lost_disks::{Appenders, element};
@@ -25,6 +29,9 @@ const APPEND_CHANGES: usize = 16;
 /// A server makes about this many changes to its disk until it has recovered from a crash. The
 /// first ones may replace its files.
 const RECOVERY: [u64; 2] = [2, 30];
+
+/// How often two proposers start at the same time.
+const ROUNDS_TOGETHER: u64 = 60;
 
 /// Restarts a crashed server, and sometimes crashes it again during recovery.
 fn recover(servers: &Servers<'_>, victim: usize) {
@@ -110,6 +117,13 @@ fn promises_X() {
         let [left, right, voter] = [0, 1, 2].map(|i| cluster.cluster().server_id(i));
         client.put("k", "");
         let walk = h.service.walk(Crashes::Restart);
+        ctx.explain(format!(
+            "S{left} and S{right} could not reach each other, and S{voter} restarted between their \
+             requests"
+        ));
+        propose_together(ctx, &h, &walk, [left, right, voter]);
+        // Slow code must have the whole time limit for the second half.
+        ctx.set_limit(ctx.limit() + ctx.elapsed());
         let from_clients =
             |servers: Parties| Kind::LostRequests.of(servers).against(Parties::CLIENTS);
         walk.faults().set([
@@ -127,6 +141,46 @@ fn promises_X() {
         let counts = appenders.stop();
         check_concurrent_appends(&client.get("k"), &counts);
     });
+}
+
+/// Both proposers start an append at once. Their requests reach the voter in bursts, so they are
+/// in the same phase, and the voter restarts between any two bursts.
+fn propose_together(ctx: &Context, h: &Harness, walk: &Walk<'_>, servers: [usize; 3]) {
+    const BURST_INTERVAL_MS: u64 = 60;
+    let [left, right, voter] = servers.map(Parties::from);
+    let lose = |to: Parties, from: Parties| Kind::LostRequests.of(to).against(from).up_to(ms(1));
+    let clients = [0, 1, 2].map(|_| Arc::new(h.client()));
+    for round in walk.rounds(ROUNDS_TOGETHER) {
+        let append = |number: usize| {
+            let client = Arc::clone(&clients[number]);
+            let write = move || _ = client.append(&format!("k{round}"), &element(number, 0));
+            ctx.spawn(format!("writer {number}"), write)
+        };
+        // The voter misses an instance and calls nobody, so it cannot compete in the next one.
+        let silence = lose(left | right, voter);
+        walk.faults().set([silence, lose(voter, Parties::ALL)]);
+        let mut writers = vec![append(0)];
+        walk.run(ms(200));
+        for (number, other) in [(1, right), (2, left)] {
+            walk.faults().set([
+                silence,
+                lose(left, right),
+                lose(right, left),
+                lose(other | voter, Parties::CLIENTS),
+                Kind::Bursts.of(voter).up_to(ms(BURST_INTERVAL_MS)),
+            ]);
+            writers.push(append(number));
+            walk.run(ms(10));
+        }
+        for _ in 0..4 {
+            let since_burst = labrt::time::peek().as_millis() as u64 % BURST_INTERVAL_MS;
+            walk.run(ms(BURST_INTERVAL_MS - since_burst + 10));
+            walk.faults().inject(Kind::Crash.of(voter), Duration::ZERO);
+        }
+        walk.heal();
+        writers.into_iter().for_each(Helper::join);
+        check_concurrent_appends(&clients[0].get(&format!("k{round}")), &[1; 3]);
+    }
 }
 
 /// Two servers decide an append. One of them is then alone, and crashes at each further change of
@@ -159,5 +213,15 @@ fn lonely_crashes_X() {
             read.join();
             sleep(ms(500));
         }
+    });
+}
+
+#[test]
+fn isolated_restarts_X() {
+    let title = "Test: servers restart after a reply or a save, and work alone";
+    test_cases(title, Command::ALL.to_vec(), |ctx, command| {
+        ctx.checks_rules("diskv:1,2,3,12,13");
+        let h = Harness::new(ctx, reference(), command.size(), Storage::Memory);
+        h.service.check_isolated_witness(command, Crashes::Restart);
     });
 }

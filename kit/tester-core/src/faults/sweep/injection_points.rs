@@ -98,7 +98,7 @@ pub(in crate::faults) struct Scope {
 
 impl Scope {
     /// Returns whether a point is a message between two servers of one cluster.
-    pub(super) fn is_intra_cluster(&self, point: &Point<'_>) -> bool {
+    pub(in crate::faults) fn is_intra_cluster(&self, point: &Point<'_>) -> bool {
         let Point::Message { from: Some(from), to: Some(to), .. } = point else { return false };
         self.clusters.iter().any(|(ids, _)| ids.contains(from) && ids.contains(to))
     }
@@ -274,6 +274,7 @@ impl Faults {
     /// Counts a point, and returns the fault planned for it. Applies a link cut itself; the caller
     /// applies all other faults.
     pub(in crate::faults) fn visit_point(&self, point: Point<'_>) -> Option<Injection> {
+        self.watch_message(point);
         let (injection, cut) = self.0.workload.with(|workload| {
             let active = workload.as_mut()?;
             let (injection, name) = active.visit_point(&point, self)?;

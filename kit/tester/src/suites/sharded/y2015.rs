@@ -7,6 +7,7 @@ mod config_changes;
 mod master;
 pub mod moves;
 mod systematic_faults;
+mod witness;
 
 use std::sync::Arc;
 
@@ -14,6 +15,8 @@ use labrpc::{ClientEnd, Network};
 
 pub use self::config_changes::Changes;
 pub use self::master::{Admin, Master};
+#[doc(hidden)]
+pub use self::witness::Command;
 use super::{Gid, gid};
 use crate::faults::{Crashes, Walk};
 use crate::kv::{Clerk, Client, Harness, append};

@@ -1,0 +1,63 @@
+//! Raft's commands for `Walk::isolate_witness`.
+
+use tester::faults::{Kind, Moments};
+use tester::{Amount, Context};
+
+use super::stage::Stage;
+use crate::harness::{MakeRaft, Snapshots, ms, random};
+
+const MOMENTS: Moments = Moments { duration: ms(2000), replies: 3, outside_replies: 0, saves: 3 };
+
+/// What the servers do when the witness is isolated.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Command {
+    Write,
+    Elect,
+    /// A deposed leader's entries are replaced.
+    Replace,
+    /// A follower has missed a snapshot.
+    CatchUp,
+}
+
+/// One server is cut off during each command, so only the witness belongs to both majorities.
+pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
+    Amount::Servers.need(3);
+    let snapshots = if command == Command::CatchUp { Snapshots::On } else { Snapshots::Off };
+    let stage = Stage::new(ctx, make, 3, snapshots);
+    let leader = stage.h.cluster().leader().unwrap_or_else(|| stage.h.check_one_leader());
+    let [near, far] = [1, 2].map(|i| (leader + i) % 3);
+    let offer = || (0..3).for_each(|i| stage.offer(i, random));
+    let write = |count| {
+        for _ in 0..count {
+            offer();
+            stage.run(ms(30));
+        }
+    };
+    let await_leader = |among: &[usize]| {
+        let end = ctx.elapsed() + ms(2000);
+        while !among.iter().any(|&i| stage.leads(i)) && ctx.elapsed() < end {
+            stage.run(ms(10));
+        }
+    };
+    let cut_off = |i: usize| stage.faults.set([Kind::Partition.of(i)]);
+    match command {
+        Command::Write => cut_off(far),
+        Command::Elect => cut_off(leader),
+        Command::Replace => {
+            cut_off(leader);
+            write(2);
+            await_leader(&[near, far]);
+            write(1);
+            cut_off(if stage.leads(near) { far } else { near });
+        }
+        Command::CatchUp => {
+            cut_off(near);
+            write(12);
+            cut_off(far);
+        }
+    }
+    let side = stage.walk.isolate_witness(MOMENTS, offer);
+    await_leader(&Vec::from_iter(side.ids()));
+    write(5);
+    stage.heal();
+}
