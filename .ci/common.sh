@@ -29,6 +29,22 @@ fail() {
     exit 1
 }
 
+# print_help SCRIPT FILE...: prints the comment at the top of the script. Then prints each part that
+# the files define, with the comment above its function `check_PART`.
+print_help() {
+    sed -n '1d; /^# shellcheck/q; s/^# \{0,1\}//p' "$1"
+    printf '\nParts:\n'
+    awk '
+        /^# / { comment = comment "      " substr($0, 3) "\n"; next }
+        /^check_[a-z_]*\(\)/ {
+            part = substr($1, 7, length($1) - 8)
+            gsub("_", "-", part)
+            printf "  %s\n%s", part, comment
+        }
+        { comment = "" }
+    ' "${@:2}"
+}
+
 # fails_with TEXT COMMAND...: the command must fail and print the text. Sets `output`.
 fails_with() {
     ! output=$("${@:2}" 2>&1) || fail "${*:2} has not failed"
@@ -104,7 +120,9 @@ crate() {
     fi
 }
 
-# The part `lint` of .ci/run, with which .ci/quick begins too.
+# The code is formatted, and passes Clippy. The shell, Python and JavaScript files pass
+# their linters, except the older files in .ci/unlinted. .ci/quick begins with this part too.
+# Needs rustfmt, Clippy, ShellCheck, Ruff, mypy, ESLint and TypeScript.
 check_lint() {
     local tool
     for tool in cargo rustfmt cargo-clippy; do
