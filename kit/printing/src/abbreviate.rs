@@ -94,6 +94,7 @@ pub fn readable(bytes: &[u8]) -> String {
         return u64::from_le_bytes(number).to_string();
     }
     let is_text = |byte: &u8| byte.is_ascii_graphic() && !br#""\"#.contains(byte) || *byte == b' ';
+    // `record` and `story` recognize this form by ` bytes #`.
     let mut text = format!("<{} bytes {}>", bytes.len(), short_hash(bytes));
     for part in bytes.split(|byte| !is_text(byte)).filter(|part| !part.is_empty()) {
         text.push('·');

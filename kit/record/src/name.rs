@@ -1,4 +1,15 @@
-//! Parses test names. `CONTRIBUTING.md` explains their suffixes.
+//! Parses test names. The last word of a name says what kind of test it is:
+//!
+//! | last word | meaning |
+//! |---|---|
+//! | a part of a lab | MIT's test, numbered as in 2023, or else as in the years with the lab |
+//! | `MR`, `L1` | MIT's test for MapReduce, or for the lock service of 2013 |
+//! | a year, such as `2025` | a variant of MIT's test; `course.toml` lists the years that use it |
+//! | `twin` | the simulated version of an `MR` test |
+//! | `OTHER` | in a student's workspace: MIT's test from a different year |
+//! | `T` | a test of `shardtxn`, based on the University of Washington's DSLabs |
+//! | `X` | our additional torture test, which any correct implementation passes |
+//! | anything else | a test of the reference solution, or of the tests |
 
 /// The last word in the names of the torture tests.
 pub const TORTURE: &str = "X";

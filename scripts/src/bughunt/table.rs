@@ -79,6 +79,8 @@ fn abridge_message(message: &str) -> String {
 }
 
 /// Returns the cells of the course's tests and of the torture tests.
+///
+/// [`format_totals`] parses these cells, also in the tables that earlier runs have written.
 fn verdict_cells(verdicts: &[Verdict; 2]) -> [String; 2] {
     [0, 1].map(|suite| {
         let Verdict { has_run, caught, seeds, cpu_secs, unfinished, needs_views } =

@@ -30,7 +30,8 @@ use crate::runner::stop::StopFlag;
 use crate::shared_options::{Play, Search};
 use crate::{cargo, files, root};
 
-/// The comment after `allow refusals`. It also marks a script whose first comments quote a report.
+/// The comment after `allow refusals`. It also marks a script whose first comments quote a report,
+/// which a recording omits. Saved files contain this text, so do not reword it.
 pub(super) const REFUSALS_COMMENT: &str = "# correct code may be unable to follow the lines";
 
 /// Shrinking ends in a local minimum, so the search shrinks this many failures, and keeps the best.

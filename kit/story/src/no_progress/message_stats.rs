@@ -74,6 +74,7 @@ impl FieldStats {
         let is_unique =
             all.iter().filter(|other| leaf_name(&other.name) == leaf_name(&self.name)).count() == 1;
         let name = if is_unique { leaf_name(&self.name) } else { &self.name };
+        // A bundle stores this text, so `render` recognizes a series of values by ` … `.
         format!("{name}{}{}{remark}", if name.is_empty() { "" } else { "=" }, values.join(" … "))
     }
 }

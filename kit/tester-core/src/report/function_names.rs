@@ -52,6 +52,7 @@ fn add_names(line: &str, hidden: &str, function: &dyn Fn(&str, usize) -> Option<
             if !rest.starts_with("in `")
                 && let Some(name) = function(&printing::with_slashes(&path), number)
             {
+                // `printing` and `story` look for " in `", and do not wrap a line there.
                 named += &format!(" in `{name}`");
             }
             result += &word.replacen(text, &named, 1);

@@ -32,6 +32,8 @@ macro_rules! finding {
 
 /// Fails the test as `panic!` does, with a [`finding!`](crate::finding!) for the tools.
 ///
+/// The tester groups failures without a known cause by the first line of their message.
+///
 /// ```should_panic
 /// tester::fail!(NoProgress { waiting: "a leader" }, "no leader after {} seconds", 5);
 /// ```

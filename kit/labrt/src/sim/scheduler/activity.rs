@@ -3,6 +3,8 @@
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::thread_table::{Thread, ThreadState};
 
+/// The tester and `story` recognize a source location in a text by `.rs:`, and take the name of the
+/// file from it. So keep the form `FILE:LINE`.
 pub(super) fn file_and_line(site: CallSite) -> String {
     format!("{}:{}", printing::with_slashes(site.file()), site.line())
 }
