@@ -23,6 +23,47 @@
 //! | `update` | brings an existing workspace up to date, and keeps the student's work |
 //!
 //! `options` parses the command line.
+//!
+//! # Write for all years
+//!
+//! MIT has renumbered its labs several times. Write all names as this repository has them. In a
+//! workspace, the files of a lab get the names that its tests and parts had in that year.
+//!
+//! A Markdown file changes only where a *marker* says so. A marker is an HTML comment with one of
+//! these texts:
+//!
+//! | marker | effect in a workspace |
+//! |---|---|
+//! | `names of raft kvraft` | from here on, the text has the year's names for these labs |
+//! | `as written`, up to `end` | no name changes |
+//! | `only 2021-2023 raft`, up to `end` | the text stays only if all conditions hold |
+//!
+//! `names of` translates the labs' tests, parts and words, and the address of MIT's handouts. If
+//! the year has replaced a lab, the text gets the name of its successor, such as `kvraft1`.
+//!
+//! | condition of `only` | holds if |
+//! |---|---|
+//! | `2024`, `-2020`, `2025-`, `2013,2015` | the workspace is for one of these years |
+//! | `raft` | the workspace has this lab |
+//! | `kvraft:speed_3A` | the workspace has this test or part |
+//! | `repository` | never, so only this repository has the text |
+//!
+//! In a row of a table, a marker covers the row and needs no `end`. In the first line of a page,
+//! `only` without `end` covers the page. `only` also works in a lab's crate documentation,
+//! `src/lib.rs`. The handbook's outputs of `cargo test` need no marker: they get the tests, the
+//! counts and the `Passed` lines of the workspace.
+//!
+//! # Add a year
+//!
+//! `course/course.toml` has the labs, parts, tests and points, and says what each lab can do. The
+//! tools take their lists of labs from it, but some checks in `.ci` name selected labs.
+//!
+//! 1. Add the year's entry to `course.toml`. Often `handouts` and `like` are enough.
+//! 2. Run `cargo test -p handout`. The test `the_book_has_the_parts_of_each_year` prints the new
+//!    table for `book/src/years.md`, and then the two other lines there that name the last year.
+//! 3. Use `git grep` to find the other texts that name the previous year. Examples are the README's
+//!    first command, and the link to a ZIP file in the handbook's introduction.
+//! 4. Run `.ci/full years`.
 
 mod cargo;
 mod catalog;

@@ -1,6 +1,6 @@
 //! Evaluates the markers that adapt Markdown pages to a workspace's year and labs.
 //!
-//! Markers are HTML comments, so rendered pages hide them. CONTRIBUTING.md lists them.
+//! Markers are HTML comments, so rendered pages hide them. The crate documentation lists them.
 
 use crate::catalog::course::{COURSE, Lab, includes_year, split};
 use crate::catalog::lab_selection::Handout;
