@@ -1,4 +1,38 @@
-//! Parses the facts that a seeded bug's failure report must contain (see `docs/bugs.md`).
+//! Parses the facts that a seeded bug's failure report must contain, for `bughunt --reports`.
+//!
+//! Each line `Facts:` in the header of a patch is a *case*: a bug, a test that it fails, and the
+//! facts, with semicolons between them.
+//!
+//! ```text
+//! Facts: applier-stops in deposed_leaders_with_snapshots_X: S4; last_applied + 201; fn applier
+//! Facts: raft-2c:4 in second_votes_X without views: twice vote_granted=true; restarts
+//! Leak: raft-2a:9
+//! Second: raft-2a:7
+//! Incomplete: applier-stops+leak raft-2c:4-no-views
+//! ```
+//!
+//! bughunt tries 100 seeds, and reads the report of the first one that fails. If the failure is
+//! rare, name seeds to try first: write `, seeds 98 12` before the colon.
+//!
+//! | fact | the report has |
+//! |---|---|
+//! | `rule 3` | this text, as whole words |
+//! | `fn applier` | a file and a line inside this function |
+//! | `A + B` | both in one step, one row of a table, or one sentence, however it is wrapped |
+//! | `A \| B` | one of them |
+//! | `twice A` | at least two of these |
+//! | `never A` | none of these, anywhere in the test's output |
+//!
+//! The report's footer, its repeated headline and the line `fields not shown` do not count. A
+//! single word often matches a correct step too. So let a fact name a change together with its
+//! step, as in `restarts + commit_index 0 →`.
+//!
+//! Every case has one more fact. If its report says that a server breaks a rule, the report must
+//! cite a function that contains the bug's switch. `Cites a caller:` exempts the cases whose report
+//! marks the right step, but names only a caller of that function.
+//!
+//! `Incomplete:` lists the cases that are known to lack a fact. With `+leak` or `+second`, it means
+//! only the report with that added bug.
 
 use anyhow::{Context, Result, ensure};
 

@@ -1,4 +1,23 @@
-//! Parses what the steps of a chapter's plan promise (see `docs/bugs.md`).
+//! Parses what the steps of a chapter's plan promise, for `bughunt --plans`.
+//!
+//! The header of a lab's patch in `course/bugs/rules` must list all steps of the chapter:
+//!
+//! ```text
+//! Plan: kvraft1 with kvraft1-before-
+//! Step: 3 passes maybe_after_wrong_leader_X service::unreliable_4B
+//! Step: 4 6 exempt: may need no new code
+//! ```
+//!
+//! `Plan:` names the chapter and the prefix of its switches. Here, the code that
+//! `lacks("kvraft1-before-3")` selects leaves out step 3. That switch also removes all later steps.
+//! If a chapter has a plan for each part, the line names the part too:
+//! `Plan: kvraft part 3A with kvraft-before-3a`.
+//!
+//! The words after `passes` are filters of `cargo test`. They must equal the filters in the
+//! commands of the chapter's step. A step is exempt if it promises no new pass, or may need no new
+//! code. The output of `--plans` lists these steps too.
+//!
+//! bughunt finds a step in the chapter by `**Step N:`.
 
 use std::collections::BTreeMap;
 
