@@ -12,7 +12,10 @@
 //! ```
 //!
 //! bughunt tries 100 seeds, and reads the report of the first one that fails. If the failure is
-//! rare, name seeds to try first: write `, seeds 98 12` before the colon.
+//! rare, name seeds to try first: write `, seeds 98 12` before the colon. With `without views`
+//! after the test's name, the case runs with `LAB_VIEWS=0`, and its name ends in `-no-views`.
+//!
+//! bughunt also runs each case with the bug of `Leak:`, and then with the bug of `Second:`.
 //!
 //! | fact | the report has |
 //! |---|---|
