@@ -1,7 +1,7 @@
 //! Reads and writes files the same way in every checkout. Git may have converted line endings, and
 //! a ZIP file, a umask or Windows may have changed permissions.
 
-use std::io::{ErrorKind, Write};
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -60,20 +60,12 @@ pub fn write(path: &Path, contents: &[u8], is_program: bool) -> Result<(), Strin
     })
 }
 
-/// Like [`write()`], but keeps a file that has these contents. A new modification time would make
-/// Cargo build it again.
-pub(crate) fn write_if_changed(
-    path: &Path,
-    contents: &[u8],
-    is_program: bool,
-) -> Result<(), String> {
-    if !fs::read(path).is_ok_and(|old| is_current(path, &old, contents)) {
-        return write(path, contents, is_program);
+/// Writes a file that is not a program, unless it has these contents already.
+pub(crate) fn write_if_changed(path: &Path, contents: &[u8]) -> Result<(), String> {
+    if fs::read(path).is_ok_and(|old| is_current(path, &old, contents)) {
+        return Ok(());
     }
-    if is_program {
-        set_executable(path, true).map_err(|error| failed("change", path, &error))?;
-    }
-    Ok(())
+    write(path, contents, false)
 }
 
 /// Returns whether a file needs no rewrite. It may keep CRLF line endings, unless a shell reads it.
@@ -85,13 +77,7 @@ pub(crate) fn is_current(path: &Path, old: &[u8], new: &[u8]) -> bool {
 /// Removes a file, and the folders that become empty.
 pub(crate) fn remove_and_prune(folder: &Path, name: &Path) -> Result<(), String> {
     let path = folder.join(name);
-    // A folder at this path belongs to the user.
-    if path.is_file() {
-        let removed = fs::remove_file(&path);
-        if let Some(error) = removed.err().filter(|error| error.kind() != ErrorKind::NotFound) {
-            return Err(failed("remove", &path, &error));
-        }
-    }
+    fs::remove_file(&path).map_err(|error| failed("remove", &path, &error))?;
     for parent in name.ancestors().skip(1).filter(|parent| !parent.as_os_str().is_empty()) {
         let _ = fs::remove_dir(folder.join(parent));
     }
@@ -120,7 +106,7 @@ pub(crate) fn is_executable(path: &Path) -> bool {
 
 /// Grants execute permission to everyone who can read the file, or revokes it.
 #[cfg(unix)]
-pub(crate) fn set_executable(path: &Path, is_program: bool) -> io::Result<()> {
+fn set_executable(path: &Path, is_program: bool) -> io::Result<()> {
     use std::os::unix::fs::PermissionsExt;
 
     let mode = fs::metadata(path)?.permissions().mode() & 0o666;
@@ -130,6 +116,6 @@ pub(crate) fn set_executable(path: &Path, is_program: bool) -> io::Result<()> {
 
 /// Windows has no such permission. Git keeps it instead: see [`crate::files::git::create`].
 #[cfg(windows)]
-pub(crate) fn set_executable(_: &Path, _: bool) -> io::Result<()> {
+fn set_executable(_: &Path, _: bool) -> io::Result<()> {
     Ok(())
 }

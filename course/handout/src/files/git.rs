@@ -119,14 +119,9 @@ pub(crate) fn parse_paths(names: &[u8]) -> Vec<PathBuf> {
 
 /// Returns whether a file with this text has this hash.
 pub(crate) fn has_hash(folder: &Path, text: &[u8], hash: &str) -> Result<bool, String> {
-    Ok(hash_of(folder, text, hash)? == hash)
-}
-
-/// Returns the hash of a file with this text, with the algorithm of `sample_hash`.
-pub(crate) fn hash_of(folder: &Path, text: &[u8], sample_hash: &str) -> Result<String, String> {
     let text = String::from_utf8_lossy(text);
-    let hash = run_in_temp_repo(folder, Some(sample_hash), &["hash-object", "--stdin"], &text)?;
-    Ok(String::from_utf8_lossy(hash.trim_ascii()).into_owned())
+    let found = run_in_temp_repo(folder, Some(hash), &["hash-object", "--stdin"], &text)?;
+    Ok(found.trim_ascii() == hash.as_bytes())
 }
 
 /// Returns the file hashes of the root commit, if [`create`] made it with this message.

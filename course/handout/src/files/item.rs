@@ -29,11 +29,6 @@ impl Item {
         checkout::write(&folder.join(&self.path), &self.contents, self.is_program)
     }
 
-    /// Writes the file, unless the folder already has it.
-    pub(crate) fn write_if_changed(&self, folder: &Path) -> Result<(), String> {
-        checkout::write_if_changed(&folder.join(&self.path), &self.contents, self.is_program)
-    }
-
     /// Returns whether a folder has this file with these contents.
     pub(crate) fn matches_disk(&self, folder: &Path) -> bool {
         checkout::read(&folder.join(&self.path)).is_ok_and(|bytes| bytes == self.contents)

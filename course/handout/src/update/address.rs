@@ -32,7 +32,7 @@ impl Address {
     }
 
     pub(super) fn remember(&self, workspace: &Path) -> Result<(), String> {
-        checkout::write_if_changed(&workspace.join(Self::file()), self.0.as_bytes(), false)
+        checkout::write_if_changed(&workspace.join(Self::file()), self.0.as_bytes())
     }
 
     fn file() -> PathBuf {

@@ -73,7 +73,7 @@ fn ignore_file() -> PathBuf {
 
 /// Creates the update's own folder. It ignores itself, so it needs no line in the student's files.
 pub(super) fn create_state_dir(workspace: &Path) -> Result<(), String> {
-    checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n", false)
+    checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n")
 }
 
 /// Saves the files, and makes the changes. Returns a sentence for the user, unless there are none.

@@ -33,11 +33,7 @@ pub(crate) fn find(folder: &Path, given: &BTreeSet<String>) -> Vec<String> {
         if !exists || !found.insert(package.clone()) {
             continue;
         }
-        for (_, source) in manifest::dependencies(&read_manifest(&folder.join(&package))) {
-            if let Some(path) = source.get("path").and_then(|path| path.as_str()) {
-                pending.extend(resolve(folder, &package, path));
-            }
-        }
+        pending.extend(path_dependencies(folder, &package, &read_manifest(&folder.join(&package))));
     }
     found.difference(given).cloned().collect()
 }
@@ -56,13 +52,16 @@ pub(crate) fn listed(files: &BTreeMap<PathBuf, Item>) -> BTreeSet<String> {
     {
         let name = member.as_str().filter(|name| !name.contains(PATTERN_SIGNS));
         let Some(package) = name.and_then(|name| resolve("".as_ref(), "", name)) else { continue };
-        for (_, source) in manifest::dependencies(&manifest_of(&package)) {
-            let path = source.get("path").and_then(|path| path.as_str());
-            packages.extend(path.and_then(|path| resolve("".as_ref(), &package, path)));
-        }
+        packages.extend(path_dependencies("".as_ref(), &package, &manifest_of(&package)));
         packages.insert(package);
     }
     packages
+}
+
+/// Returns the folders of a package's dependencies that are inside the workspace.
+fn path_dependencies(workspace: &Path, package: &str, manifest: &DocumentMut) -> Vec<String> {
+    let paths = manifest::dependencies(manifest).filter_map(|(_, it)| it.get("path")?.as_str());
+    paths.filter_map(|path| resolve(workspace, package, path)).collect()
 }
 
 /// Returns a top `Cargo.toml` with these further members.

@@ -12,7 +12,7 @@ use crate::catalog::edition::Edition;
 use crate::catalog::lab_selection::Handout;
 use crate::files::item::Item;
 use crate::files::originals::README;
-use crate::files::{git, links};
+use crate::files::{checkout, git, links};
 
 /// The name of the file.
 pub const NAME: &str = ".handout.json";
@@ -110,7 +110,7 @@ impl Record {
 
     /// Writes the record into a folder.
     pub fn write(&self, folder: &Path) -> Result<(), String> {
-        self.to_item().write_if_changed(folder)
+        checkout::write_if_changed(&folder.join(NAME), &self.to_item().contents)
     }
 
     pub(crate) fn to_item(&self) -> Item {
