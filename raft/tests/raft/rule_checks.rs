@@ -28,10 +28,6 @@ impl Scripted {
             server.1.save(vec![0], bytes::Bytes::new());
         })]
     }
-
-    fn view(&self) -> Option<View> {
-        parse_view(&self.0.try_lock()?)
-    }
 }
 
 pub(crate) fn parse_view(step: &str) -> Option<View> {
@@ -64,7 +60,7 @@ fn play(ctx: &Context, script: &str) {
         Node(Arc::new(Scripted(Mutex::new(view.lock().clone()), setup.persister)))
     };
     let cluster = Cluster::new(ctx, 3, Net::Reliable, make);
-    cluster.check_rules(rules::for_servers(3), |node| node.0.view());
+    cluster.check_rules(rules::for_servers(3), |node| parse_view(&node.0.0.try_lock()?));
     let clerk = cluster.clerk_ends();
     clerk.connect(0..3);
     for step in script.split("; ") {
