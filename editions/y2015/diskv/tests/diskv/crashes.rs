@@ -122,8 +122,6 @@ fn promises_X() {
              requests"
         ));
         propose_together(ctx, &h, &walk, [left, right, voter]);
-        // Slow code must have the whole time limit for the second half.
-        ctx.set_limit(ctx.limit() + ctx.elapsed());
         let from_clients =
             |servers: Parties| Kind::LostRequests.of(servers).against(Parties::CLIENTS);
         walk.faults().set([
@@ -172,6 +170,7 @@ fn propose_together(ctx: &Context, h: &Harness, walk: &Walk<'_>, servers: [usize
             writers.push(append(number));
             walk.run(ms(10));
         }
+        // Bursts arrive at the multiples of their interval. The voter crashes 10 ms after each.
         for _ in 0..4 {
             let since_burst = labrt::time::peek().as_millis() as u64 % BURST_INTERVAL_MS;
             walk.run(ms(BURST_INTERVAL_MS - since_burst + 10));
