@@ -4,7 +4,7 @@
 //! A copy of a random request seldom matters: it may be a heartbeat, or go to a follower, and one
 //! method may carry all phases of a protocol. So one run repeats every distinct request.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use labrt::time::{self, Duration};
@@ -18,12 +18,17 @@ const COPY_INTERVAL: Duration = Duration::from_millis(1);
 
 const MAX_BURST_TIME: Duration = Duration::from_millis(100);
 
+/// The number of requests that [`KeptRequests::repeat_sample`] takes for each receiver and method.
+const SAMPLE_SIZE: usize = 8;
+
+#[derive(Clone)]
 pub(in crate::faults) struct AnsweredRequest {
     pub(in crate::faults) time: Duration,
     pub(in crate::faults) to: Option<usize>,
+    pub(in crate::faults) method: String,
     pub(in crate::faults) bytes: Vec<u8>,
     /// Sends a copy, and does not wait for the reply.
-    pub(in crate::faults) resend: Box<dyn FnOnce() + Send>,
+    pub(in crate::faults) resend: Arc<dyn Fn() + Send + Sync>,
 }
 
 /// The answered requests between two sets of servers. Dropping it ends the recording.
@@ -43,6 +48,24 @@ impl KeptRequests {
         let are_recent = requests.iter().all(|request| is_recent(request.time));
         deliver(requests);
         are_recent
+    }
+
+    /// Delivers requests of any age again, and keeps them for the next call. For each receiver and
+    /// method, it takes the oldest, the newest, and some between them. This takes at most 100 ms.
+    pub fn repeat_sample(&self) {
+        let sample = self.0.requests.with(|requests| {
+            let mut streams = BTreeMap::<_, Vec<usize>>::new();
+            for (index, request) in requests.iter().enumerate() {
+                streams.entry((request.to, &request.method)).or_default().push(index);
+            }
+            let mut chosen = BTreeSet::new();
+            for indices in streams.values() {
+                let last = indices.len() - 1;
+                chosen.extend((0..SAMPLE_SIZE).map(|i| indices[i * last / (SAMPLE_SIZE - 1)]));
+            }
+            Vec::from_iter(chosen.into_iter().map(|index| requests[index].clone()))
+        });
+        send_copies(sample);
     }
 }
 
@@ -69,18 +92,24 @@ impl Faults {
     }
 }
 
-/// Returns whether a copy would be younger than [`MAX_DURATION`] on arrival. The chapters only say
+/// Returns whether a copy would be younger than [`MAX_DURATION`] on arrival. Most chapters only say
 /// that a copy can arrive "seconds later", so a correct server may forget an old request.
 fn is_recent(answered_at: Duration) -> bool {
     time::peek() + MAX_BURST_TIME < answered_at + MAX_DURATION
 }
 
+/// Sends copies of the recent requests.
+pub(super) fn deliver(mut requests: Vec<AnsweredRequest>) {
+    requests.retain(|request| is_recent(request.time));
+    send_copies(requests);
+}
+
 /// Sends the copies, newest first, so that no newer request repairs the damage of an older one.
-pub(super) fn deliver(requests: Vec<AnsweredRequest>) {
+fn send_copies(requests: Vec<AnsweredRequest>) {
     let mut seen = BTreeSet::new();
     let mut copies = Vec::new();
-    for AnsweredRequest { time, to, bytes, resend } in requests.into_iter().rev() {
-        if is_recent(time) && seen.insert((to, bytes)) {
+    for AnsweredRequest { to, bytes, resend, .. } in requests.into_iter().rev() {
+        if seen.insert((to, bytes)) {
             copies.push(resend);
         }
     }
