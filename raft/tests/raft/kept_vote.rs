@@ -1,0 +1,83 @@
+//! Tests that a server keeps its vote after each kind of message from the winner of the election.
+//!
+//! S0 wins with the vote of S2. The request of its rival S1, from the same term, reaches S2 only
+//! after the message. S1 has the same log as S0, so only the first vote keeps S2 from granting it.
+
+use tester::scenario::{ScriptWriter, test_cases};
+
+use crate::harness::play::Play;
+
+/// What S2 gets from S0 between the two requests for its vote.
+#[derive(Clone, Copy, PartialEq)]
+enum Message {
+    Heartbeat,
+    /// S2 lacks the previous entry.
+    RejectedHeartbeat,
+    /// S0 has sent it when it led an earlier term.
+    OldHeartbeat,
+    Entries,
+    Snapshot,
+    /// S2 does not need the second copy.
+    RepeatedSnapshot,
+}
+
+#[test]
+fn kept_vote_X() {
+    use Message::*;
+    let mut cases = Vec::new();
+    for restarts in [false, true] {
+        for message in
+            [Heartbeat, RejectedHeartbeat, OldHeartbeat, Entries, Snapshot, RepeatedSnapshot]
+        {
+            cases.push((message, restarts));
+        }
+    }
+    test_cases("Test: a vote outlasts the winner's messages", cases, |ctx, (message, restarts)| {
+        ctx.checks_rules("raft-2a:2 raft-2c:2");
+        let has_snapshot = matches!(message, Snapshot | RepeatedSnapshot);
+        let mut script = ScriptWriter::<Play>::start(ctx, 3);
+        script.play("elect S0 by S1 S2");
+        script.play("start S0 a b");
+        script.play(if message == Heartbeat {
+            "replicate S0 to S1 S2"
+        } else {
+            "replicate S0 to S1"
+        });
+        if has_snapshot {
+            script.play("snapshot S0");
+        }
+        if message == OldHeartbeat {
+            script.play("heartbeat S0 to S2 with S1");
+            script.play("copy S0 to S2");
+            script.play("hold copies");
+        }
+        script.play("restart S0");
+        script.play("timeout S1");
+        script.play("hold S1 to S2");
+        script.play("elect S0 by S2");
+        if script.read(|play| play.seen_state(0).0 != play.seen_state(1).0) {
+            return ctx.cut_case_short("S0 has won a later term than its rival's");
+        }
+
+        match message {
+            Heartbeat | RejectedHeartbeat => script.play("replicate S0 to S2 once"),
+            OldHeartbeat => script.play("release copies"),
+            Entries => script.play("replicate S0 to S2"),
+            Snapshot | RepeatedSnapshot => {
+                script.play("offer S0 to S2");
+                if message == RepeatedSnapshot {
+                    script.play("copy S0 to S2");
+                }
+                script.play("deliver S0 to S2");
+            }
+        }
+        if restarts {
+            script.play("restart S2");
+        }
+        script.play("release S1 to S2");
+        script.play("deliver S2 to S1");
+        // A candidate may poll its votes.
+        script.play("tick S1 200ms");
+        script.play("expect S1 not leader");
+    });
+}
