@@ -93,7 +93,7 @@ impl Services {
         let slowest = self.group.all().min_by_key(|&it| self.services[it].needs).unwrap_or(i);
         let needed = self.services[slowest].needs;
         let (peer, service) = (self.group.peer(i), &mut self.services[i]);
-        let (min, max) = (peer.min(), peer.max());
+        let min = peer.min();
         ensure!(
             min >= service.min,
             Violation { servers: [i], expected: service.min, found: min },
@@ -101,25 +101,13 @@ impl Services {
             service.min
         );
         ensure!(
-            max >= service.max,
-            Violation { servers: [i], expected: service.max, found: max },
-            "max() of peer {i} fell from {:?} to {max:?}, but must never decrease (rule 12)",
-            service.max
-        );
-        ensure!(
             min <= needed,
             Violation { servers: [i], expected: needed, found: min },
             "min() of peer {i} is {min}, but peer {slowest} has not called done({needed}) (rule 6)"
         );
-        ensure!(
-            max < Some(self.end),
-            Violation { servers: [i], found: max },
-            "max() of peer {i} is {max:?}, but no peer has started instance {} or a later one \
-             (rule 12)",
-            self.end
-        );
-        (service.min, service.max) = (min, max);
-        for seq in 0..self.end {
+        service.min = min;
+        // No peer has started the last of these instances. Asking for it must not raise `max`.
+        for seq in 0..=self.end {
             match peer.status(seq) {
                 Fate::Decided(value) => {
                     let is_valid = self.proposed.contains(&(seq, value.clone()));
@@ -158,6 +146,28 @@ impl Services {
                 }
             }
         }
+        let max = peer.max();
+        ensure!(
+            max >= service.max,
+            Violation { servers: [i], expected: service.max, found: max },
+            "max() of peer {i} fell from {:?} to {max:?}, but must never decrease (rule 12)",
+            service.max
+        );
+        ensure!(
+            max < Some(self.end),
+            Violation { servers: [i], found: max },
+            "max() of peer {i} is {max:?}, but no peer has started instance {0} or a later one \
+             (rule 12)\nthe test has only called status({0})",
+            self.end
+        );
+        if let Some(&seq) = service.learned.last() {
+            ensure!(
+                max >= Some(seq),
+                Violation { index: seq, servers: [i], found: max },
+                "max() of peer {i} is {max:?}, but it knows the decision of instance {seq} (rule 12)"
+            );
+        }
+        service.max = max;
     }
 
     /// Every living peer proposes a value for each instance that it does not know, and must
