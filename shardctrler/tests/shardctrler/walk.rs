@@ -9,7 +9,7 @@ use labrt::time::Duration;
 use shardctrler::N_SHARDS;
 use tester::faults::{Crashes, Faults, Walk, one_of, twins_with};
 use tester::shares::{self, Change};
-use tester::{Context, Helper, LateRequests, Net};
+use tester::{Context, Helper, LateRequests, Net, ensure_eq};
 
 use crate::harness::{
     Clerk, Controllers, Gid, Groups, MakeServer, blame, controllers, make_clerk, reference,
@@ -146,13 +146,28 @@ fn uneven_changes(client: &mut Client) {
     client.call(Call::Leave(gids.to_vec()));
 }
 
+/// Queries the newest number and higher ones. A server of shardkv polls with the next number.
+fn check_high_numbers(clerk: &Clerk) {
+    let newest = clerk.query(None);
+    for num in [newest.num, newest.num + 1, newest.num + 2, u64::MAX] {
+        ensure_eq!(
+            clerk.query(Some(num)),
+            newest,
+            WrongResult { index: newest.num },
+            "query(Some({num})) must return the newest configuration (rule 9)"
+        );
+    }
+}
+
 /// A single client makes changes without faults. After each change the shards
 /// must be spread evenly, and as few shards as possible may move.
 #[test]
 fn balance_X() {
     tester::test("Test: many groups, without faults", |ctx| {
-        ctx.checks_rules("shardctrler:3,4,6,11");
+        ctx.checks_rules("shardctrler:3,4,6,9,11");
         let cluster = controllers(ctx, reference(), Net::Reliable, 1);
+        let reader = make_clerk(&cluster);
+        check_high_numbers(&reader);
         let mut walker = Walker::new(ctx, 0, make_clerk(&cluster));
         first_joins(&mut walker.client);
         uneven_changes(&mut walker.client);
@@ -163,6 +178,7 @@ fn balance_X() {
             walker.client.call(Call::Leave(walker.present));
         }
         check_history(ctx, &cluster, walker.client.into_history());
+        check_high_numbers(&reader);
         if !ctx.ends_early() {
             ctx.set_limit(shares::TIME_LIMIT);
             small_cases(&make_clerk(&cluster));

@@ -99,17 +99,30 @@ fn small_cases(clerk: &Clerk) {
     shares::try_all(3, make);
 }
 
+/// Queries the newest number and higher ones. A group polls with the next number.
+fn check_high_numbers(clerk: &Clerk, newest: &Config) {
+    for num in [newest.num, newest.num + 1, newest.num + 2, u64::MAX] {
+        ensure_eq!(
+            query(clerk, Some(num)),
+            *newest,
+            WrongResult { index: newest.num },
+            "query(Some({num})) must return the newest configuration (rule 11)"
+        );
+    }
+}
+
 /// One client makes random changes. Invalid ones (a present group joins, or an absent one leaves)
 /// must change nothing. Then the test runs `small_cases`.
 #[test]
 fn balance_X() {
     tester::test("Test: random changes", |ctx| {
-        ctx.checks_rules("paxos-shardmaster:1,2,3,6,7,9");
+        ctx.checks_rules("paxos-shardmaster:1,2,3,6,7,9,11");
         ctx.forbid_leaks();
         let masters = masters(ctx, reference());
         let clerk = clerk_of(&masters, 0..SERVERS);
         let mut present = BTreeSet::new();
         let mut config = check(&clerk, []);
+        check_high_numbers(&clerk, &config);
         for _ in 0..CHANGES {
             let (gid, shard) = (labrt::rng().between(1, GIDS), labrt::rng().below(N_SHARDS as u64));
             let mut is_even = true;
@@ -179,6 +192,7 @@ fn balance_X() {
         }
         present.into_iter().for_each(|gid| leave(&clerk, gid));
         ctx.set_limit(shares::TIME_LIMIT);
+        check_high_numbers(&clerk, &query(&clerk, None));
         small_cases(&clerk);
         let clerk = clerk_of(&masters, [0]);
         // Only `kill` can end the wait of this server.
