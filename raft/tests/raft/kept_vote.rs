@@ -45,6 +45,9 @@ fn kept_vote_X() {
         });
         if has_snapshot {
             script.play("snapshot S0");
+            // A leader may keep covered entries. This adds commands until S2 needs the snapshot.
+            script.play("offer S0 to S2 with S1");
+            script.play("drop all");
         }
         if message == OldHeartbeat {
             script.play("heartbeat S0 to S2 with S1");
