@@ -5,7 +5,7 @@
 //! next message usually repairs the damage. Here, no message follows: the witness and the rest of
 //! its cluster lose contact with the peer that it has worked with, and restart.
 //!
-//! A *moment* is a reply between servers, a save, or a save that the test delays. Each moment of a
+//! A *moment* is a message between servers, a save, or a save that the test delays. Each moment of a
 //! command is one [case](crate::scenario::test_cases). The cases are the same run up to their
 //! moments, so the moments come from the code under test, whatever its calls are named.
 
@@ -33,14 +33,15 @@ const PEER_TIME: Duration = Duration::from_secs(1);
 
 /// Selects the moments of a command. Each count applies to each server, and to each method.
 #[doc(hidden)]
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug)]
 pub struct Moments {
     /// How long the command lasts. Its end is always a moment.
     pub duration: Duration,
     /// The first replies to the server's own cluster.
     pub replies: usize,
-    /// The first replies to other clusters.
-    pub outside_replies: usize,
+    /// The first requests and replies of each size to other clusters. The sizes keep a series of
+    /// refusals from hiding the reply that has a shard.
+    pub outside_messages: usize,
     /// The first saves. With a `Persister`, each also has a case in which it is late.
     pub saves: usize,
 }
@@ -48,6 +49,7 @@ pub struct Moments {
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Moment {
     Reply(String),
+    Outside { method: String, is_request: bool, bytes: u64 },
     Save,
     LateSave,
 }
@@ -55,8 +57,8 @@ enum Moment {
 struct LateSave {
     server: usize,
     due: Duration,
-    /// How often the server has saved meanwhile.
-    overtaken_by: usize,
+    /// Whether the server has saved meanwhile.
+    is_overtaken: bool,
 }
 
 /// The moment of a case.
@@ -65,6 +67,8 @@ struct Trigger {
     peer: usize,
     /// The beginning of a sentence for the report.
     text: String,
+    /// A further sentence, unless the moment is a save.
+    last_save: String,
 }
 
 /// Watches a command for the moment of this case.
@@ -76,9 +80,9 @@ pub(super) struct Watch {
     counts: BTreeMap<(usize, Moment), usize>,
     /// For each server, the member of its cluster with which it has last exchanged a message.
     partners: BTreeMap<usize, usize>,
-    /// For each server, the latest request and the latest save, in words.
-    last_requests: BTreeMap<usize, String>,
-    last_saves: BTreeMap<usize, String>,
+    /// For each caller and server, the time of the latest request.
+    last_requests: BTreeMap<(usize, usize), Duration>,
+    last_saves: BTreeMap<usize, Duration>,
     start: Duration,
     last_replier: Option<usize>,
     late_save: Option<LateSave>,
@@ -91,7 +95,7 @@ impl Walk<'_> {
     /// that must now work alone. They restart if their cluster allows that.
     ///
     /// `step` runs every 30 ms until the moment, and must not wait for the servers. The moment ends
-    /// the test's own partitions. Call this once, in a test with small cases.
+    /// the test's faults of the witness's cluster. Call this once, in a test with small cases.
     #[doc(hidden)]
     pub fn isolate_witness(&self, moments: Moments, mut step: impl FnMut()) -> Parties {
         let scope = self.injection_scope();
@@ -116,7 +120,7 @@ impl Walk<'_> {
         } else if number + 1 == MAX_MOMENTS {
             context.warn(&format!("the cases have only the first {MAX_MOMENTS} replies and saves"));
         }
-        faults.isolate(Watch::at_end);
+        faults.isolate_if_due(Watch::at_end);
         let watch = faults.0.witness.with(Option::take);
         faults.sync_thread_faults();
         let (peer, side) = watch.and_then(|watch| watch.sides).expect("a cluster has two servers");
@@ -129,12 +133,12 @@ impl Walk<'_> {
 impl Faults {
     /// Sees a message that is about to arrive.
     pub(super) fn watch_message(&self, message: Point<'_>) {
-        self.isolate(|watch| watch.at_message(message));
+        self.isolate_if_due(|watch| watch.at_message(message));
     }
 
     /// Sees a save that has just reached the disk.
     pub(super) fn watch_save(&self, server: usize) {
-        self.isolate(|watch| watch.after_save(server));
+        self.isolate_if_due(|watch| watch.after_save(server));
     }
 
     /// Sees a stall point, and returns how long its thread must wait.
@@ -149,10 +153,10 @@ impl Faults {
     }
 
     /// Injects the faults, if `find_trigger` says that the moment has come.
-    fn isolate(&self, find_trigger: impl FnOnce(&mut Watch) -> Option<Trigger>) {
+    fn isolate_if_due(&self, find_trigger: impl FnOnce(&mut Watch) -> Option<Trigger>) {
         let plan = |watch: &mut Watch| find_trigger(watch).and_then(|it| watch.separate(it));
-        let Some((cut, crashes)) = self.watch(plan).flatten() else { return };
-        self.retain(|active| active.fault.kind != Kind::Partition);
+        let Some((cut, cluster, crashes)) = self.watch(plan).flatten() else { return };
+        self.retain(|active| active.fault.servers & cluster == Parties::NONE);
         self.inject(cut, Duration::MAX);
         if crashes == Crashes::Restart {
             self.inject(Kind::Crash.of(cut.servers), Duration::ZERO);
@@ -184,23 +188,39 @@ impl Watch {
     }
 
     fn at_message(&mut self, message: Point<'_>) -> Option<Trigger> {
-        let Point::Message { is_request, method, from, to, .. } = message else { return None };
+        let Point::Message { is_request, method, bytes, from, to } = message else { return None };
         let from = from.filter(|&id| self.cluster_of(id).is_some())?;
         let to = to.filter(|&id| self.cluster_of(id).is_some() && id != from)?;
-        let mut limit = self.limits.outside_replies;
-        if self.scope.is_intra_cluster(&message) {
-            self.partners.extend([(from, to), (to, from)]);
-            limit = self.limits.replies;
-        }
         if is_request {
-            self.last_requests.insert(to, format!(", after a request {method} of S{from}"));
-            return None;
+            self.last_requests.insert((from, to), time::peek());
+        } else {
+            self.last_replier = Some(from);
         }
-        self.last_replier = Some(from);
-        self.count(from, Moment::Reply(method.to_owned()), limit).then(|| {
-            let text = format!("right after the reply of S{from} to {method} of S{to}, ");
-            Trigger { witness: from, peer: to, text }
+        let is_chosen = if self.scope.is_intra_cluster(&message) {
+            self.partners.extend([(from, to), (to, from)]);
+            !is_request && self.count(from, Moment::Reply(method.to_owned()), self.limits.replies)
+        } else {
+            let moment = Moment::Outside { method: method.to_owned(), is_request, bytes };
+            self.count(from, moment, self.limits.outside_messages)
+        };
+        is_chosen.then(|| {
+            let text = match is_request {
+                true => format!("right after the request {method} of S{from} to S{to}, "),
+                false => format!("right after the reply of S{from} to {method} of S{to}, "),
+            };
+            Trigger { witness: from, peer: to, text, last_save: self.describe_last_save(from, to) }
         })
+    }
+
+    fn describe_last_save(&self, witness: usize, peer: usize) -> String {
+        let Some(saved) = self.last_saves.get(&witness) else {
+            return format!(". S{witness} has not saved since {:.3} s", self.start.as_secs_f64());
+        };
+        let mut text = format!(". S{witness} last saved at {:.3} s", saved.as_secs_f64());
+        if self.last_requests.get(&(peer, witness)).is_some_and(|sent| saved < sent) {
+            text += &format!(", before the latest request of S{peer}");
+        }
+        text
     }
 
     fn before_save(&mut self, stop: &Stop) -> Option<Duration> {
@@ -212,37 +232,39 @@ impl Watch {
         self.log(format!(
             "a thread of S{server} stalls for {SAVE_DELAY:?} before its save at {site}"
         ));
-        self.late_save = Some(LateSave { server, due: time::peek() + SAVE_DELAY, overtaken_by: 0 });
+        self.late_save =
+            Some(LateSave { server, due: time::peek() + SAVE_DELAY, is_overtaken: false });
         Some(SAVE_DELAY)
     }
 
     fn after_save(&mut self, server: usize) -> Option<Trigger> {
         let peer = self.partner_of(server)?;
         let now = time::peek();
-        let request = self.last_requests.get(&server).map_or("", String::as_str);
-        self.last_saves.insert(server, format!("at {:.3} s{request}", now.as_secs_f64()));
+        self.last_saves.insert(server, now);
         let text = match self.late_save.as_mut().filter(|late| late.server == server) {
             Some(late) if now < late.due => {
-                late.overtaken_by += 1;
+                late.is_overtaken = true;
                 return None;
             }
-            Some(LateSave { overtaken_by: 0, .. }) => "right after this save, ".to_owned(),
-            Some(LateSave { overtaken_by, .. }) => {
-                format!(
-                    "this save replaces {overtaken_by} that S{server} has made meanwhile. Then "
-                )
+            Some(LateSave { is_overtaken: false, .. }) => {
+                "right after the stalled save, ".to_owned()
+            }
+            Some(_) => {
+                format!("the stalled save overwrites what S{server} has saved meanwhile. Then ")
             }
             None => {
                 let is_chosen = self.count(server, Moment::Save, self.limits.saves);
                 is_chosen.then(|| format!("right after a save of S{server}, "))?
             }
         };
-        Some(Trigger { witness: server, peer, text })
+        Some(Trigger { witness: server, peer, text, last_save: String::new() })
     }
 
     fn at_end(&mut self) -> Option<Trigger> {
         let witness = self.last_replier.unwrap_or(self.scope.clusters[0].0.start);
-        Some(Trigger { witness, peer: self.partner_of(witness)?, text: String::new() })
+        let peer = self.partner_of(witness)?;
+        let last_save = self.describe_last_save(witness, peer);
+        Some(Trigger { witness, peer, text: String::new(), last_save })
     }
 
     /// Counts a moment, and returns whether it is the one of this case.
@@ -254,8 +276,9 @@ impl Watch {
         left == 0
     }
 
-    /// Logs the moment. Returns the partition, and whether the witness's side can restart.
-    fn separate(&mut self, Trigger { witness, peer, text }: Trigger) -> Option<(Fault, Crashes)> {
+    /// Logs the moment. Returns the partition, the witness's cluster, and whether that can restart.
+    fn separate(&mut self, trigger: Trigger) -> Option<(Fault, Parties, Crashes)> {
+        let Trigger { witness, peer, text, last_save } = trigger;
         let (cluster, crashes) = self.cluster_of(witness)?;
         let side = cluster & !Parties::from(peer);
         self.sides = Some((peer, side));
@@ -266,14 +289,10 @@ impl Watch {
         };
         let mut text = format!("{text}{side} are cut off from {name}");
         if crashes == Crashes::Restart {
-            text += &format!(". They crash and restart. S{witness} ");
-            text += &match self.last_saves.get(&witness) {
-                Some(save) => format!("last saved {save}"),
-                None => format!("has not saved since {:.3} s", self.start.as_secs_f64()),
-            };
+            text += &format!(". They crash and restart{last_save}");
         }
         self.log(text);
-        Some((Kind::Partition.of(side).against(others), crashes))
+        Some((Kind::Partition.of(side).against(others), cluster, crashes))
     }
 
     fn partner_of(&self, server: usize) -> Option<usize> {

@@ -1,18 +1,18 @@
 //! Raft's commands for `Walk::isolate_witness`.
 
-use tester::faults::{Kind, Moments};
+use tester::faults::{Kind, Moments, Parties};
 use tester::{Amount, Context};
 
 use super::stage::Stage;
 use crate::harness::{MakeRaft, Snapshots, ms, random};
-
-const MOMENTS: Moments = Moments { duration: ms(2000), replies: 3, outside_replies: 0, saves: 3 };
 
 /// What the servers do when the witness is isolated.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Command {
     Write,
     Elect,
+    /// The old leader votes too, so the winner's entries can overtake the other vote's save.
+    ElectAndWrite,
     /// A deposed leader's entries are replaced.
     Replace,
     /// A follower has missed a snapshot.
@@ -34,8 +34,11 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
         }
     };
     let await_leader = |among: &[usize]| {
-        let end = ctx.elapsed() + ms(2000);
-        while !among.iter().any(|&i| stage.leads(i)) && ctx.elapsed() < end {
+        let end = ctx.elapsed() + ms(5000);
+        while !among.iter().any(|&i| stage.leads(i)) {
+            if ctx.elapsed() > end {
+                return ctx.cut_case_short("two servers elected no leader within five seconds");
+            }
             stage.run(ms(10));
         }
     };
@@ -43,6 +46,7 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
     match command {
         Command::Write => cut_off(far),
         Command::Elect => cut_off(leader),
+        Command::ElectAndWrite => stage.faults.set([Kind::Deaf.of(Parties::ALL).against(leader)]),
         Command::Replace => {
             cut_off(leader);
             write(2);
@@ -56,7 +60,18 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
             cut_off(far);
         }
     }
-    let side = stage.walk.isolate_witness(MOMENTS, offer);
+    // The service takes a snapshot only after every ten commands.
+    let saves = if command == Command::CatchUp { 14 } else { 3 };
+    let moments = Moments { duration: ms(2000), replies: 3, outside_messages: 0, saves };
+    let mut awaits_winner = command == Command::ElectAndWrite;
+    let side = stage.walk.isolate_witness(moments, || {
+        if !awaits_winner {
+            offer();
+        } else if stage.leads(near) || stage.leads(far) {
+            cut_off(leader);
+            awaits_winner = false;
+        }
+    });
     await_leader(&Vec::from_iter(side.ids()));
     write(5);
     stage.heal();

@@ -64,9 +64,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
         kill: fn(&Cluster<N>, usize),
     ) -> Self {
         ctx.set_columns(Columns::None);
-        ctx.set_shard_of(|key| {
-            usize::from(key.bytes().next().unwrap_or(0)) % config_changes::SHARD_COUNT as usize
-        });
+        ctx.set_shard_of(shard_of);
         let network = TestNetwork::new(ctx, Net::Sockets);
         let masters = Cluster::on(&network, "master", SERVERS, master.make_server);
         let names = masters.names().to_vec();
@@ -163,4 +161,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
     pub fn kill(&self, g: usize, i: usize) {
         (self.kill)(&self.groups[g], i);
     }
+}
+
+/// Returns the shard of a key, as the course's `key2shard` does.
+fn shard_of(key: &str) -> usize {
+    usize::from(key.bytes().next().unwrap_or(0)) % config_changes::SHARD_COUNT as usize
 }

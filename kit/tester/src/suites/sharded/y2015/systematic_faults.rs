@@ -3,8 +3,7 @@
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use super::Service;
-use super::config_changes::SHARD_COUNT;
+use super::{Service, shard_of};
 use crate::clients::cast::{BUSY, Cast, keep_busy, reader_of};
 use crate::faults::Walk;
 use crate::kv::{Clerk, Client};
@@ -35,7 +34,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// If a client gets no reply in the end.
     #[track_caller]
     pub fn sweep_handover(&self, walk: &Walk<'_>, runs: u64, afterwards: impl FnOnce()) {
-        let shard = usize::from(BUSY.as_bytes()[0]) % SHARD_COUNT as usize;
+        let shard = shard_of(BUSY);
         self.join(0);
         let mut cast = Cast::new(&self.clerks, CLIENT_COUNT);
         // The test's own thread calls the shard master, which no injected fault can delay.

@@ -2,8 +2,7 @@
 
 use labrt::time::Duration;
 
-use super::config_changes::SHARD_COUNT;
-use super::{SERVERS, Service};
+use super::{SERVERS, Service, shard_of};
 use crate::clients::parties;
 use crate::faults::{CALL_TIMEOUT, Crashes, Kind, Moments, Parties, one_of};
 use crate::kv::{Clerk, Client};
@@ -38,11 +37,10 @@ impl Command {
         match self {
             // One method may carry all three phases of Paxos, and a save may be several writes.
             Self::Append => {
-                Moments { duration: ms(1000), replies: 3, outside_replies: 0, saves: 12 }
+                Moments { duration: ms(1000), replies: 3, outside_messages: 0, saves: 12 }
             }
-            Self::Get => Moments { duration: ms(1000), replies: 3, outside_replies: 0, saves: 0 },
-            // The first replies to the other group may be refusals.
-            _ => Moments { duration: ms(2000), replies: 0, outside_replies: 4, saves: 0 },
+            Self::Get => Moments { duration: ms(1000), replies: 3, outside_messages: 0, saves: 0 },
+            _ => Moments { duration: ms(2000), replies: 0, outside_messages: 1, saves: 0 },
         }
     }
 }
@@ -58,11 +56,12 @@ impl<N: Node, C: Clerk> Service<N, C> {
         let context = self.groups[0].context();
         let walk = self.walk(crashes);
         let faults = walk.faults();
-        let shard = usize::from(KEY.as_bytes()[0]) % SHARD_COUNT as usize;
+        let shard = shard_of(KEY);
         // The server `i` of each group.
         let column = |i| Parties::from_iter(self.groups.iter().map(|group| group.server_id(i)));
         let move_shard = self.join_all();
-        if self.groups.len() > 1 {
+        let is_move = self.groups.len() > 1;
+        if is_move {
             move_shard(shard, 0);
             // Otherwise, the first replies between the groups would be those of the joins.
             walk.run(ms(1000));
@@ -71,7 +70,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
         for number in 0..2 + SERVERS {
             let mut client = self.client();
             client.record_as(number);
-            // After a call, the clerks for the command and the next write know the first owner.
+            // After a call, the clerks for the first jobs know the first owner.
             if number < 2 {
                 client.append(KEY, "x");
             }
@@ -86,7 +85,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
             while !job.is_finished() && context.elapsed() < end {
                 walk.run(ms(10));
             }
+            let is_finished = job.is_finished();
             jobs.push(job);
+            is_finished
         };
 
         if context.each_of(&[false, true]) {
@@ -94,8 +95,8 @@ impl<N: Node, C: Clerk> Service<N, C> {
             faults.set([Kind::Partition.of(column(one_of(&[0, 1, 2])))]);
         }
         match command {
-            Command::Append => start(ms(0), |client| _ = client.append(KEY, "a")),
-            Command::Get => start(ms(0), |client| _ = client.get(KEY)),
+            Command::Append => _ = start(ms(0), |client| _ = client.append(KEY, "a")),
+            Command::Get => _ = start(ms(0), |client| _ = client.get(KEY)),
             Command::Move => move_shard(shard, 1),
             Command::UnannouncedMove => {
                 let masters = parties(self.clerks.cluster());
@@ -107,7 +108,14 @@ impl<N: Node, C: Clerk> Service<N, C> {
             }
         }
         walk.isolate_witness(command.moments(), || ());
-        start(ms(1000), |client| _ = client.append(KEY, "b"));
+        // During a move, the shard may have no owner that could answer.
+        let limit = ms(if is_move { 1000 } else { 5000 });
+        let has_written = start(limit, |client| _ = client.append(KEY, "b"));
+        if self.groups.iter().any(|group| (0..SERVERS).any(|i| !group.is_alive(i))) {
+            context.cut_case_short("an isolated server was still in `make`");
+        } else if !has_written && !is_move {
+            context.cut_case_short("the isolated servers did not answer a client");
+        }
         walk.heal();
         for i in 0..SERVERS {
             let others = column((i + 1) % SERVERS) | column((i + 2) % SERVERS);
