@@ -1,4 +1,4 @@
-//! Isolates a server right after it has replied or saved.
+//! Isolates a server right after it has sent a message or saved.
 //!
 //! Two majorities may have only one server in common, the *witness*. If it forgets what it has told
 //! one of them, the other one can contradict the first. Random faults seldom show this, because the
@@ -95,7 +95,8 @@ impl Walk<'_> {
     /// that must now work alone. They restart if their cluster allows that.
     ///
     /// `step` runs every 30 ms until the moment, and must not wait for the servers. The moment ends
-    /// the test's faults of the witness's cluster. Call this once, in a test with small cases.
+    /// each fault that includes a server of the witness's cluster. Call this once, in a test with
+    /// small cases.
     #[doc(hidden)]
     pub fn isolate_witness(&self, moments: Moments, mut step: impl FnMut()) -> Parties {
         let scope = self.injection_scope();
@@ -118,7 +119,8 @@ impl Walk<'_> {
                 context.omit_case(case + later * case_stride);
             }
         } else if number + 1 == MAX_MOMENTS {
-            context.warn(&format!("the cases have only the first {MAX_MOMENTS} replies and saves"));
+            context
+                .warn(&format!("the cases have only the first {MAX_MOMENTS} messages and saves"));
         }
         faults.isolate_if_due(Watch::at_end);
         let watch = faults.0.witness.with(Option::take);

@@ -19,7 +19,7 @@ pub(super) enum Command {
     CatchUp,
 }
 
-/// One server is cut off during each command, so only the witness belongs to both majorities.
+/// One server is cut off while the others write, so only the witness belongs to both majorities.
 pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
     Amount::Servers.need(3);
     let snapshots = if command == Command::CatchUp { Snapshots::On } else { Snapshots::Off };
@@ -64,12 +64,15 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
     let saves = if command == Command::CatchUp { 14 } else { 3 };
     let moments = Moments { duration: ms(2000), replies: 3, outside_messages: 0, saves };
     let mut awaits_winner = command == Command::ElectAndWrite;
+    let end = ctx.elapsed() + moments.duration;
     let side = stage.walk.isolate_witness(moments, || {
         if !awaits_winner {
             offer();
         } else if stage.leads(near) || stage.leads(far) {
             cut_off(leader);
             awaits_winner = false;
+        } else if ctx.elapsed() + ms(100) > end {
+            ctx.cut_case_short("two servers elected no leader within two seconds");
         }
     });
     await_leader(&Vec::from_iter(side.ids()));

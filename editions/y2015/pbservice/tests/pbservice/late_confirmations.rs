@@ -7,7 +7,6 @@ use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::sync::OnceLock;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
-use tester::faults::Faults;
 use tester::{Factory, Setup};
 
 use crate::faults::{recover_after, replace_primary, restart_in_transfer};
@@ -55,7 +54,6 @@ fn restart_in_transfer_allows_a_restart_without_a_new_view() {
 #[test]
 fn a_round_of_faults_ends_with_a_write_only_after_a_restart() {
     tester::test("Test: two quick restarts of an idle backup", |ctx| {
-        Faults::new(ctx);
         let h = Harness::with_primary(ctx, late_servers(), 2);
         let writer = h.client();
         writer.put("old", "first");

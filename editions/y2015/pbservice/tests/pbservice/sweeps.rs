@@ -7,7 +7,7 @@ use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use viewservice::PING_INTERVAL;
 
-use crate::faults::recover;
+use crate::faults::replace_primary;
 use crate::harness::{Harness, SECOND, ms, name, reference};
 
 /// The primary cannot reach the view service. Its successor executes a write, and then a client
@@ -45,8 +45,7 @@ fn sweep_new_primary_X() {
             cast.run(scene, views(), keep_busy);
         });
         h.link_to_views(old, true);
-        recover(&h);
-        h.servers().kill(h.roles().0);
+        replace_primary(&h);
         cast.finish(h.clerks());
     });
 }
@@ -74,8 +73,7 @@ fn sweep_new_backup_X() {
             }
             scene.wait_until("the view has a backup", ms(0), || h.view().backup == name(1));
         });
-        recover(&h);
-        h.servers().kill(h.roles().0);
+        replace_primary(&h);
         cast.finish(h.clerks());
     });
 }
