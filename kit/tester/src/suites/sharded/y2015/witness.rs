@@ -1,4 +1,4 @@
-//! The commands of a sharded service for [`Walk::isolate_witness`].
+//! The commands of a sharded service for `Walk::isolate_witness`.
 
 use labrt::time::Duration;
 
