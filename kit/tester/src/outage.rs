@@ -6,9 +6,10 @@ use labrt::time::Duration;
 use crate::Context;
 
 /// Sleeps for longer than a plausible timeout or retry limit; in real time, for ten seconds.
-/// Afterwards the test has the usual two minutes again.
+/// Afterwards the test has at least the usual two minutes again.
 pub fn wait_out_outage(context: &Context) {
     let outage = Duration::from_secs(if labrt::clock() == Clock::Virtual { 65 } else { 10 });
-    context.set_limit(context.elapsed() + outage + Duration::from_secs(120));
+    let needed = context.elapsed() + outage + Duration::from_secs(120);
+    context.set_limit(context.limit().max(needed));
     context.step("outage", format!("lets {outage:?} pass"), || labrt::thread::sleep(outage));
 }
