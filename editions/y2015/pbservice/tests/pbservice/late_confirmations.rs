@@ -1,5 +1,6 @@
-//! Checks that the torture tests allow the gap in rule 5: a backup gets the data, and restarts before
-//! it confirms its view. That is rare with our servers, so here they confirm late.
+//! Checks that the torture tests allow a server to confirm its view late. In the gap of rule 5, a
+//! backup gets the data, and restarts before it confirms. A primary confirms late if its transfer is
+//! slow. Both are rare with our servers, so these tests cause them.
 
 use std::sync::Arc;
 
@@ -7,6 +8,7 @@ use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::sync::OnceLock;
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
+use tester::faults::{Faults, Kind};
 use tester::{Factory, Setup};
 
 use crate::faults::{recover_after, replace_primary, restart_in_transfer};
@@ -66,5 +68,26 @@ fn a_round_of_faults_ends_with_a_write_only_after_a_restart() {
         });
         replace_primary(&h);
         writer.check("old", "first");
+    });
+}
+
+#[test]
+fn a_round_of_faults_ends_only_after_its_delayed_calls() {
+    tester::test("Test: a transfer is still delayed when the faults end", |ctx| {
+        let faults = Faults::new(ctx);
+        let h = Harness::with_primary(ctx, reference(), 2);
+        let writer = h.client();
+        writer.put("k", "first");
+        // The first transfer waits until 5 s, then until 9 s, and then it gets lost.
+        let backup = h.servers().server_id(1);
+        let [first, second] = [5000, 9000].map(|end| Kind::Bursts.of(backup).up_to(ms(end)));
+        faults.set([first, second, Kind::LostRequests.of(backup)]);
+        h.servers().restart(1);
+        recover_after(&h, &writer, || {
+            sleep(ms(500));
+            faults.calm();
+        });
+        h.servers().kill(0);
+        writer.check("k", "first");
     });
 }
