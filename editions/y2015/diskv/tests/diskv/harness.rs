@@ -181,6 +181,10 @@ impl Harness {
         let master =
             tester::shard_master!(paxos_shardmaster::ShardMaster, paxos_shardmaster::Clerk);
         let service = Service::new(ctx, master, size, make_server, make_clerk, Cluster::crash);
+        // A crash must reach `MachineNode::kill`, so the cluster must wait longer than `starting`.
+        for group in service.groups() {
+            group.set_constructor_timeout(4 * starting::PATIENCE);
+        }
         Harness { service, disks }
     }
 

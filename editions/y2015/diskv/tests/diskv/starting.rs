@@ -11,7 +11,7 @@ use labrt::time::Duration;
 use tester::{Context, Node};
 
 /// How long the test waits for a constructor before it goes on without the server.
-const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
 
 /// Runs a constructor on its own thread. Returns the server, or a proxy if it is not ready in time.
 pub(crate) fn start(
@@ -108,6 +108,33 @@ fn a_constructor_may_wait_for_the_test_or_be_killed() {
         get.check_waits("the server is not ready");
         drop(release);
         get.join();
+        h.client().check("key", "value");
+    });
+}
+
+#[test]
+#[cfg_attr(false, ignore = "in a workspace")]
+fn a_randomized_test_never_runs_two_constructors_on_one_disk() {
+    use tester::faults::{Crashes, Kind};
+
+    use crate::harness::{Harness, Storage, reference};
+
+    tester::test("Test: a crash during a slow constructor", |ctx| {
+        let running = labrt::sync::Mutex::new(());
+        let make = tester::Factory::new(move |setup: tester::Setup, extra| {
+            let _running = running.try_lock().expect("the last constructor has returned");
+            thread::sleep(PATIENCE / 2);
+            reference().make(setup, extra)
+        });
+        let h = Harness::one_group(ctx, make, 1, Storage::Memory);
+        h.client().put("key", "value");
+        let walk = h.service.walk(Crashes::Restart);
+        let server = h.group(0).cluster().server_id(0);
+        for _ in 0..2 {
+            walk.faults().inject(Kind::Crash.of(server), Duration::ZERO);
+            walk.run(Duration::from_millis(100));
+        }
+        walk.heal();
         h.client().check("key", "value");
     });
 }
