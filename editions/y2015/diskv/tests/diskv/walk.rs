@@ -41,7 +41,7 @@ fn random_walk_X() {
             lose_disk(&h.group(labrt::rng().below(GROUPS as u64) as usize));
             sleep(ms(2000));
         }
-        clients.stop();
+        clients.stop_with_extra_time(walk.allow_catch_up());
     });
 }
 

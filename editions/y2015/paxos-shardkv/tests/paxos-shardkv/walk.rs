@@ -29,7 +29,7 @@ fn random_walk_X() {
         for _ in walk.rounds(3) {
             walk.round_with(ms(3500), ms(1000), || changes.make_one());
         }
-        clients.stop();
+        clients.stop_with_extra_time(walk.allow_catch_up());
         let client = service.client();
         // Only `kill` can end the waits of these servers.
         for group in service.groups() {

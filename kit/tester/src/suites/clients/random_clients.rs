@@ -106,15 +106,23 @@ where
     /// If a client still waits for a reply after a minute.
     #[track_caller]
     pub fn stop(self) {
+        self.stop_with_extra_time(Duration::ZERO);
+    }
+
+    /// Like [`stop`](Self::stop), but waits longer for the replies.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn stop_with_extra_time(self, extra: Duration) {
+        let timeout = CALL_TIMEOUT + extra;
         self.stop.store(true, Ordering::Relaxed);
         let begin = Instant::now();
         for _ in 0..Amount::Clients.up_to(CLIENT_THREADS) {
-            let left = CALL_TIMEOUT.saturating_sub(begin.elapsed());
+            let left = timeout.saturating_sub(begin.elapsed());
             let is_done = self.finished.recv_timeout(left).is_ok();
             ensure!(
                 is_done,
                 NoProgress { waiting: "the reply to a client" },
-                "a client still waits for a reply {CALL_TIMEOUT:?} after the last fault"
+                "a client still waits for a reply {timeout:?} after the last fault"
             );
         }
         (0..self.load.key_count).for_each(|key| self.final_reader.read(&self.load.key(key)));

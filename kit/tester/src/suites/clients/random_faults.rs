@@ -52,6 +52,14 @@ where
     /// If a client gets no reply, or if the test has created no [`Faults`].
     #[track_caller]
     pub fn walk(&self, rounds: u64, crashes: Crashes) {
+        let (_, clients) = self.begin_walk(rounds, crashes);
+        clients.stop();
+    }
+
+    /// Runs the rounds of [`walk`](Self::walk), and returns the clients, which still run.
+    #[doc(hidden)]
+    #[track_caller]
+    pub fn begin_walk(&self, rounds: u64, crashes: Crashes) -> (Walk<'_>, Mix<C, R>) {
         let mut walk = Walk::new(self.cluster().context()).over(self.cluster(), crashes);
         if !R::KNOWS_REPEATS {
             walk = walk.without(Class::Doubles);
@@ -61,6 +69,6 @@ where
             walk.round(ROUND_DURATION);
             walk.run(Duration::from_millis(labrt::rng().below(1000)));
         }
-        clients.stop();
+        (walk, clients)
     }
 }
