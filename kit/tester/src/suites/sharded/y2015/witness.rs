@@ -1,5 +1,7 @@
 //! The commands of a sharded service for `Walk::isolate_witness`.
 
+use std::sync::Arc;
+
 use labrt::time::Duration;
 
 use super::{SERVERS, Service, shard_of};
@@ -111,7 +113,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
         // During a move, the shard may have no owner that could answer.
         let limit = ms(if is_move { 1000 } else { 5000 });
         let has_written = start(limit, |client| _ = client.append(KEY, "b"));
-        if self.groups.iter().any(|group| (0..SERVERS).any(|i| !group.is_alive(i))) {
+        // diskv's harness has a node without services for a server that is still in `make`.
+        let is_starting = |node: Option<Arc<N>>| node.is_none_or(|node| node.services().is_empty());
+        if self.groups.iter().any(|group| (0..SERVERS).any(|i| is_starting(group.node(i)))) {
             context.cut_case_short("an isolated server was still in `make`");
         } else if !has_written && !is_move {
             context.cut_case_short("the isolated servers did not answer a client");
