@@ -41,6 +41,12 @@ pub trait Node: Send + Sync + 'static {
     /// also asks [replicas](Self::replica_rule) between two steps, unless they would have to wait.
     fn is_leader(&self) -> bool;
 
+    /// Returns whether this node stands for a server whose constructor has not returned yet.
+    #[doc(hidden)]
+    fn is_starting(&self) -> bool {
+        false
+    }
+
     /// The objects that must be freed after the server is killed: usually the lab's server object,
     /// which a stray timer or thread can leak. The cluster always watches the node itself.
     fn watch(&self) -> Vec<Watch> {
@@ -187,6 +193,10 @@ impl<N: Node + ?Sized> Node for Box<N> {
 
     fn is_leader(&self) -> bool {
         N::is_leader(self)
+    }
+
+    fn is_starting(&self) -> bool {
+        N::is_starting(self)
     }
 
     fn watch(&self) -> Vec<Watch> {

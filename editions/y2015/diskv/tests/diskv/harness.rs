@@ -90,6 +90,10 @@ impl Node for MachineNode {
         self.server.is_leader()
     }
 
+    fn is_starting(&self) -> bool {
+        self.server.is_starting()
+    }
+
     fn watch(&self) -> Vec<Watch> {
         self.server.watch()
     }

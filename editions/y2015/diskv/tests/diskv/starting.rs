@@ -74,6 +74,10 @@ impl Node for Starting {
         self.server.get().is_some_and(Node::is_leader)
     }
 
+    fn is_starting(&self) -> bool {
+        self.server.get().is_none()
+    }
+
     fn describe(&self) -> Option<String> {
         self.server.get()?.describe()
     }
@@ -106,8 +110,11 @@ fn a_constructor_may_wait_for_the_test_or_be_killed() {
         h.group(0).restart(0);
         let get = crate::values::Background::get(&h, "key");
         get.check_waits("the server is not ready");
+        let node = h.group(0).cluster().node(0).unwrap();
+        assert!(node.is_starting());
         drop(release);
         get.join();
+        assert!(!node.is_starting());
         h.client().check("key", "value");
     });
 }

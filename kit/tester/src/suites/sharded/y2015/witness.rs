@@ -113,8 +113,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
         // During a move, the shard may have no owner that could answer.
         let limit = ms(if is_move { 1000 } else { 5000 });
         let has_written = start(limit, |client| _ = client.append(KEY, "b"));
-        // diskv's harness has a node without services for a server that is still in `make`.
-        let is_starting = |node: Option<Arc<N>>| node.is_none_or(|node| node.services().is_empty());
+        let is_starting = |node: Option<Arc<N>>| node.is_none_or(|node| node.is_starting());
         if self.groups.iter().any(|group| (0..SERVERS).any(|i| is_starting(group.node(i)))) {
             context.cut_case_short("an isolated server was still in `make`");
         } else if !has_written && !is_move {
