@@ -10,12 +10,13 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-# The server offers imports only to an editor that can ask for their edits later.
-LATER_EDITS = {"properties": ["additionalTextEdits"]}
+# The server offers imports only to an editor that can ask for their edits later, and snippets only
+# to one that supports them.
+COMPLETION = {"resolveSupport": {"properties": ["additionalTextEdits"]}, "snippetSupport": True}
 CAPABILITIES = {
     "experimental": {"serverStatusNotification": True},
     "window": {"workDoneProgress": True},
-    "textDocument": {"completion": {"completionItem": {"resolveSupport": LATER_EDITS}}},
+    "textDocument": {"completion": {"completionItem": COMPLETION}},
 }
 # With these errors, the protocol asks a client to repeat a request that a change has interrupted.
 ASK_AGAIN = {-32801, -32802}
@@ -152,17 +153,24 @@ def wrong_imports(editor: Editor, file: Path) -> Iterator[str]:
     if modules[:1] not in (["std::thread"], ["labstd::thread"]):
         yield f"the imports for thread::spawn are {modules}"
     for name, paths in usual_paths(editor, file).items():
-        offers = []
+        offers, snippets = [], []
         for item in editor.completions(file, f"{name}|"):
             if item["filterText"].rstrip("!") == name:
                 offers += [it["full_import_path"] for it in item.get("data", {}).get("imports", [])]
-        if not offers:
+            elif item["filterText"].endswith(f"::{name}"):
+                snippets.append(item["textEdit"]["newText"].partition("(")[0])
+        # `sleep` has more than 100 matches, so it needs a snippet. That inserts a full path, since
+        # an import could clash with `use labrt::thread::sleep`. In a test, `std` is the real one.
+        if name == "sleep" and snippets != ["labstd::thread::sleep"]:
+            yield f"the snippets for sleep are {snippets}"
+        if not offers and not snippets:
             if name in ALIASES or name.islower() and name not in COMMON_FUNCTIONS:
                 print(f"note: {paths[0]} gets no offer, so it is not checked")
             else:
                 yield f"no import is offered for {paths[0]}"
-        elif offers[0] not in paths and definition(offers[0]) not in map(definition, paths):
-            yield f"the first import for {paths[0]} is {offers[0]}"
+        for offer in offers[:1] + snippets:
+            if offer not in paths and definition(offer) not in map(definition, paths):
+                yield f"the first import or a snippet for {paths[0]} is {offer}"
 
 
 def missing_completions(editor: Editor, file: Path) -> Iterator[str]:
