@@ -4,6 +4,7 @@ usage: editor.py WORKSPACE
 """
 
 import json
+import signal
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -92,11 +93,16 @@ class Editor:
             sys.exit(f"error: {method}: {reply['error']['message']}")
         return self.request(method, **params)
 
-    def ask(self, method: str, file: Path, text: str, **params: Any) -> Any:
-        """Sends a request about a file while it has this text."""
+    def open(self, file: Path, text: str) -> dict[str, str]:
+        """Opens a file with this text, and returns its identifier."""
         document = {"uri": file.as_uri()}
         opened = {**document, "languageId": "rust", "version": 1, "text": text}
         self.send(method="textDocument/didOpen", params={"textDocument": opened})
+        return document
+
+    def ask(self, method: str, file: Path, text: str, **params: Any) -> Any:
+        """Sends a request about a file while it has this text."""
+        document = self.open(file, text)
         result = self.request(f"textDocument/{method}", textDocument=document, **params)
         self.send(method="textDocument/didClose", params={"textDocument": document})
         return result
@@ -208,9 +214,14 @@ def main() -> None:
     if editor.has_run_check:
         problems.append("the editor runs `cargo check` before a file is saved")
     # A save must start a check. Otherwise this script could not have noticed an earlier one.
-    editor.send(method="textDocument/didSave", params={"textDocument": {"uri": module.as_uri()}})
+    # The file must be open: the server reads a closed one again, which can cancel the check.
+    document = editor.open(module, module.read_text())
+    editor.send(method="textDocument/didSave", params={"textDocument": document})
+    signal.signal(signal.SIGALRM, lambda *_: sys.exit("error: a save starts no `cargo check`"))
+    signal.alarm(120)
     while not editor.has_run_check:
         editor.receive()
+    signal.alarm(0)
     editor.request("shutdown")
     editor.send(method="exit")
     editor.server.wait()
