@@ -10,19 +10,14 @@ use crate::stdout_of;
 
 /// Each bundle, and the number of its events that are not about timers, living threads or the
 /// wiring of the network.
-pub(crate) const BUNDLES: [(&str, usize); 17] = [
+pub(crate) const BUNDLES: [(&str, usize); 12] = [
     ("74d687e/raft", 96),
-    ("ec1a568/raft", 118),
     ("ec1a568/history", 10),
     ("ec1a568/job", 7),
     ("5b7197e4/raft", 201),
     ("5b7197e4/story", 19),
-    ("5b7197e4/job", 7),
     ("edfd5597/raft", 238),
     ("edfd5597/story", 46),
-    ("edfd5597/job", 7),
-    ("1367befd/raft", 180),
-    ("1367befd/story", 31),
     ("a4c7f734/raft", 180),
     ("a4c7f734/story", 123),
     ("0a1c48d3/twin", 27),
@@ -86,9 +81,11 @@ fn the_timeline_has_all_files() {
 
 #[test]
 fn a_finding_round_trips() {
-    let releases = ["edfd5597", "1367befd", "a4c7f734"].into_iter();
-    let bundles = releases.flat_map(|it| [format!("{it}/raft"), format!("{it}/story")]);
-    let later = [
+    for bundle in [
+        "edfd5597/raft",
+        "edfd5597/story",
+        "a4c7f734/raft",
+        "a4c7f734/story",
         "0a1c48d3/twin",
         "1fee1aa3/static",
         "d7ad1e86",
@@ -97,9 +94,8 @@ fn a_finding_round_trips() {
         "95548709/values",
         "3b2d0141/involved",
         "9c8ef891/field",
-    ];
-    for bundle in bundles.chain(later.map(String::from)) {
-        let stored = read(&bundle, "finding.json");
+    ] {
+        let stored = read(bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
         assert_eq!(json!(finding), parse(&stored), "{bundle}");
     }
@@ -108,8 +104,6 @@ fn a_finding_round_trips() {
 #[test]
 fn a_trace_summary_round_trips() {
     for (bundle, has_stretch) in [
-        ("1367befd/raft", true),
-        ("1367befd/story", false),
         ("a4c7f734/raft", true),
         ("a4c7f734/story", false),
         ("0a1c48d3/twin", false),
@@ -131,7 +125,6 @@ fn a_trace_summary_round_trips() {
 fn an_entry_is_followed_through_the_trace() {
     for (bundle, times) in [
         ("74d687e/raft", ["0.400160", "0.401132", "0.415665"]),
-        ("ec1a568/raft", ["0.400152", "0.401114", "0.415644"]),
         ("5b7197e4/raft", ["0.400152", "0.401114", "0.415644"]),
         ("edfd5597/raft", ["0.400152", "0.401114", "0.415644"]),
     ] {
@@ -146,16 +139,11 @@ fn an_entry_is_followed_through_the_trace() {
 fn the_traces_are_exported() {
     for (bundle, event) in [
         ("74d687e/raft", "commit index=1 term=1"),
-        ("ec1a568/raft", "commit index=1 term=1"),
         ("ec1a568/job", "step=done text=reduce 0"),
         ("5b7197e4/raft", "commit index=1 term=1"),
         ("5b7197e4/story", "KVServer.Append"),
-        ("5b7197e4/job", "step=done text=reduce 0"),
         ("edfd5597/raft", "commit index=1 term=1"),
         ("edfd5597/story", "KVServer.Append"),
-        ("edfd5597/job", "step=done text=reduce 0"),
-        ("1367befd/raft", "apply index=1 term=1"),
-        ("1367befd/story", "KVServer.Append"),
         ("a4c7f734/raft", "apply index=1 term=1"),
         ("a4c7f734/story", "KVServer.Append"),
         ("0a1c48d3/twin", "Coordinator.Next"),

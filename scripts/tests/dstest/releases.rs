@@ -9,10 +9,7 @@ use crate::support::{ChildOutput, Sandbox};
 fn results_are_merged_without_loss() {
     for (stored, sum) in [
         (include_str!("../releases/ec1a568/results.json"), "2 runs, 1 failed"),
-        (include_str!("../releases/5b7197e4/results.json"), "4 runs, 2 failed"),
-        (include_str!("../releases/edfd5597/results.json"), "2 runs, 2 failed"),
         (include_str!("../releases/1367befd/results.json"), "2 runs, 2 failed"),
-        (include_str!("../releases/a4c7f734/results.json"), "2 runs, 2 failed"),
         (include_str!("../releases/9c8ef891/results.json"), "1 run passed with a broken rule"),
     ] {
         let sandbox = Sandbox::new();

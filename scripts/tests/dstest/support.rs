@@ -74,9 +74,9 @@ impl Sandbox {
         self.folder.path().join(name)
     }
 
-    /// Returns a dstest command, without the variables that the user's shell may have set.
-    fn command(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_dstest"));
+    /// Returns a command, without the variables that the user's shell may have set.
+    pub(crate) fn command(&self, program: &str) -> Command {
+        let mut command = Command::new(program);
         command.current_dir(&self.folder);
         let chosen = |name: &str| name.starts_with("LAB_") || name == "VERBOSE";
         for (name, _) in std::env::vars().filter(|(name, _)| chosen(name)) {
@@ -88,7 +88,7 @@ impl Sandbox {
 
     /// Returns the command that runs dstest outside of any workspace.
     pub(crate) fn bare_command(&self, arguments: &str) -> Command {
-        let mut command = self.command();
+        let mut command = self.command(env!("CARGO_BIN_EXE_dstest"));
         command.args(arguments.split_whitespace());
         command
     }
@@ -96,7 +96,7 @@ impl Sandbox {
     /// Returns the command that runs dstest on the fake lab, by default with two workers and logs
     /// in `out`.
     pub(crate) fn dstest(&self, arguments: &str) -> Command {
-        let mut command = self.command();
+        let mut command = self.command(env!("CARGO_BIN_EXE_dstest"));
         command.args(["-o", "out", "-p", "2", "--dev", "--manifest-path"]).arg(fake_lab());
         command.args(arguments.split_whitespace()).env("CARGO_TARGET_DIR", fake_lab_target());
         command
