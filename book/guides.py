@@ -73,6 +73,9 @@ def relink(text: str, source: str, pages: set[str], root: Path, repository: str 
 def with_player(link: re.Match[str], root: Path) -> str:
     # The frame contains the recording, because mdBook would not adjust its address in print.html.
     recording = (root / RECORDINGS / posixpath.basename(link[2])).read_text(encoding="utf-8")
+    player = (root / RECORDINGS / "player.js").read_bytes()
+    address = f"data:text/javascript;charset=utf-8;base64,{base64.b64encode(player).decode()}"
+    recording = recording.replace('src="player.js"', f'src="{address}"')
     title, page = (html.escape(text).replace("\n", "&#10;") for text in (link[1], recording))
     return f'{link[0]}<iframe class="recording" title="{title}" srcdoc="{page}"></iframe>\n\n'
 

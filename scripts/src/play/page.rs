@@ -10,6 +10,9 @@ use super::Scenario;
 use super::run::Run;
 use super::search::REFUSALS_COMMENT;
 
+/// The start tag of a page's data. Everything outside this element is equal in all recordings.
+pub(crate) const DATA_ELEMENT: &str = r#"<script id="start" type="application/json">"#;
+
 /// The modules of both pages. Each comes after those that it imports.
 const SHARED_MODULES: [&str; 10] = [
     include_str!("browser/dom.js"),
@@ -64,7 +67,7 @@ fn assemble(title: &str, source: &Scenario, run: &str, own_modules: &[&str]) -> 
     let modules = SHARED_MODULES.concat() + &own_modules.concat();
     let code = Vec::from_iter(modules.lines().filter(|line| is_needed(line)));
     format!(
-        "{}<style>\n{}{}</style>\n<script id=\"start\" type=\"application/json\">{}</script>\n\
+        "{}<style>\n{}{}</style>\n{DATA_ELEMENT}{}</script>\n\
          <script type=\"module\">\n{}\n</script>\n",
         include_str!("browser/page.html"),
         timeline::TERM_COLOURS,

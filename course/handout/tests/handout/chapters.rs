@@ -118,6 +118,7 @@ fn the_recordings_are_small_and_come_with_their_labs() {
     let workspace = Workspace::new("--year 2026 --lab raft");
     assert!(workspace.has("book/src/recordings/split-vote.html"));
     assert!(workspace.has("book/src/recordings/figure-8.html"));
+    assert!(workspace.has("book/src/recordings/player.js"));
     assert!(!workspace.has("book/src/recordings/competing-proposers.html"));
     let files = fs::read_dir(repo_root().join("book/src/recordings")).unwrap();
     let bytes: u64 = files.map(|file| file.unwrap().metadata().unwrap().len()).sum();
