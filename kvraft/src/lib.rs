@@ -80,7 +80,6 @@
 extern crate labstd as std;
 
 mod clerk;
-mod deprecated;
 mod messages;
 mod server;
 mod store;

@@ -5,9 +5,6 @@ use mrapps::{Counts, LONGEST_NAME};
 
 use crate::event::Event;
 
-/// The prefix of the library's counters. An application should not use it.
-pub const LIBRARY: &str = "mr.";
-
 /// The number of bytes of the input files.
 pub const INPUT_BYTES: &str = "mr.input_bytes";
 

@@ -82,13 +82,6 @@ pub(crate) fn job_of(name: &str) -> Option<JobId> {
     u64::from_str_radix(digits, 16).ok().filter(|_| of_a_job && plain).map(JobId)
 }
 
-/// Returns whether an earlier version of these programs used this name for
-/// incomplete files: `mr-tmp-` and sixteen hexadecimal digits.
-pub(crate) fn is_old_temporary(name: &str) -> bool {
-    name.strip_prefix("mr-tmp-")
-        .is_some_and(|digits| digits.len() == 16 && digits.bytes().all(|it| it.is_ascii_hexdigit()))
-}
-
 /// Reads an input file.
 pub(crate) fn read_input(folder: &Path, file: &str) -> Result<Vec<u8>, TaskError> {
     let input_error =
@@ -219,12 +212,6 @@ mod tests {
         }
         let others = ["mr-out-02", "mr-out-3", "mr-out-tmp"];
         assert_eq!(other_outputs(folder.path(), 3), others);
-    }
-
-    #[test]
-    fn is_old_temporary_rejects_user_files() {
-        assert!(is_old_temporary("mr-tmp-0123456789abcdef"));
-        assert!(!is_old_temporary("mr-tmp-1") && !is_old_temporary("mr-tmp-notes-of-the-job"));
     }
 
     #[test]

@@ -113,8 +113,7 @@ impl JobFolder {
             .map_err(|error| FolderError::Io { folder: path.to_owned(), error })?;
         if self.held.as_ref().is_none_or(|held| held.folder != path) {
             let lock = Lock::take(&path, self.job, &self.address)?;
-            let dead = |name: &str| files::job_of(name).is_some_and(|job| job != self.job);
-            lock.remove_files(|name| dead(name) || files::is_old_temporary(name));
+            lock.remove_files(|name| files::job_of(name).is_some_and(|job| job != self.job));
             self.held = Some(lock);
         }
         Ok(())

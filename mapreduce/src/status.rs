@@ -16,7 +16,6 @@ mod page;
 mod snapshot;
 mod visitor;
 
-pub use crate::deprecated::status::*;
 pub use ledger::Ledger;
 pub(crate) use page::StatusPage;
 pub use snapshot::{Failure, Phase, Rates, Status, TaskSummary, WorkerState, WorkerStatus};

@@ -93,12 +93,6 @@ pub fn main() -> ExitCode {
         Some(Subcommands::Merge { files, json, junit, coverage }) => {
             merge(&files, &Outputs { json, junit }, coverage, colours)
         }
-        Some(Subcommands::Explain(options)) => {
-            crate::explain::run(&options).map(|()| ExitCode::SUCCESS)
-        }
-        Some(Subcommands::Play(options)) => {
-            crate::play::run(&options).map(|has_passed| u8::from(!has_passed).into())
-        }
         None => run(&cli.options, colours),
     };
     status.unwrap_or_else(|error| {

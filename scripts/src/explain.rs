@@ -4,7 +4,7 @@
 //! $ scripts/lab explain figure_8_2C --seed 0x2a
 //! ```
 //!
-//! `dstest explain` and `bughunt --explain` call this module too, so it is not a part of `lab`.
+//! `bughunt --explain` calls this module too, so it is not a part of `lab`.
 //!
 //! `docs/explain.md` is the guide. Each trial runs in its own process, so a trial that hangs or
 //! aborts does not end the search.

@@ -1,5 +1,5 @@
 //! Checks that the tools report a bad argument in one line with exit status 2, and that they accept
-//! the command lines in the documentation and of earlier releases.
+//! the command lines in the documentation.
 
 #![cfg(unix)]
 
@@ -104,28 +104,4 @@ fn option_errors(command: &str) -> Option<String> {
     // With `--help` at the end, a program reads the options before it, and does nothing else.
     let output = Command::new(program).args(arguments).arg("--help").output().unwrap();
     Some(String::from_utf8(output.stderr).unwrap())
-}
-
-/// Cargo and git are not on the path, so a tool that accepts its arguments soon fails with "No such
-/// file": for one of them, or for a file in `TMP`.
-#[test]
-fn the_command_lines_of_the_releases_are_accepted() {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let lines = include_str!("releases/command-lines.txt").lines();
-    let mut rejected = Vec::new();
-    for line in lines.filter(|line| !line.is_empty() && !line.starts_with('#')) {
-        let folder = tempfile::tempdir().unwrap();
-        let mut words =
-            line.split(' ').map(|word| word.replace("TMP", folder.path().to_str().unwrap()));
-        let name = words.next().unwrap();
-        assert!(scripts.join(&name).is_file(), "the launcher scripts/{name} is missing");
-        let mut command = Command::new(Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name));
-        command.args(words).current_dir(scripts.parent().unwrap());
-        let output = command.env("PATH", folder.path()).env_remove("CARGO").output().unwrap();
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        if !stderr.contains("No such file") {
-            rejected.push(format!("{line}: {stderr}"));
-        }
-    }
-    assert!(rejected.is_empty(), "{}", rejected.join("\n"));
 }

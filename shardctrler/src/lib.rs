@@ -94,7 +94,6 @@ mod balance;
 mod clerk;
 mod config;
 mod controller;
-mod deprecated;
 mod messages;
 mod owners;
 mod server;
@@ -102,7 +101,6 @@ mod server;
 pub use crate::clerk::Clerk;
 pub use crate::config::{Config, Groups, Refusal};
 pub use crate::controller::{Change, Controller, Op, Reply};
-pub use crate::deprecated::*;
 pub use crate::messages::{
     JoinArgs, KvError, LeaveArgs, MoveArgs, PeekArgs, QueryArgs, ShardCtrlerClient,
     ShardCtrlerService, shard_ctrler_service,

@@ -176,7 +176,6 @@
 extern crate labstd as std;
 
 mod clerk;
-mod deprecated;
 mod group;
 mod messages;
 mod mover;
@@ -186,7 +185,6 @@ mod service;
 mod shard;
 
 pub use crate::clerk::Clerk;
-pub use crate::deprecated::*;
 pub use crate::group::{Group, Machine, Op};
 pub use crate::messages::{GetArgs, KvError, PutAppendArgs, Value, WriteKind};
 pub use crate::server::ShardKv;

@@ -23,12 +23,6 @@ impl Peer {
         Peer { number, sender, close_callbacks: Mutex::default() }
     }
 
-    /// Returns the client's number. Numbers increase in the order in which clients
-    /// connect.
-    pub fn number(&self) -> u64 {
-        self.number
-    }
-
     /// Registers a function. As soon as the connection ends for any reason, the
     /// function is called once. Handlers may still be running at that time.
     pub fn at_close(&self, callback: impl FnOnce(&ConnectionError) + Send + 'static) {

@@ -33,8 +33,6 @@ use std::sync::Arc;
 
 use crate::sim;
 
-#[expect(deprecated)]
-pub use crate::deprecated::NUMBERS;
 #[doc(hidden)]
 pub use kind::pad;
 pub use kind::{Declared, FIELDS, Field, Form, Kind, Traced, Value};

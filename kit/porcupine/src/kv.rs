@@ -5,7 +5,6 @@ mod read_aware;
 use std::sync::Arc;
 
 pub use self::read_aware::ReadAwareKvModel;
-pub use crate::deprecated::kv::*;
 use crate::{Model, Operation, Text, partition_by_key};
 
 /// The input of an operation.

@@ -117,7 +117,6 @@ mod bitset;
 mod cache;
 mod check;
 mod client_order;
-mod deprecated;
 mod entry_list;
 mod explain;
 mod history;
@@ -137,7 +136,6 @@ pub mod versioned;
 
 pub use check::{Limits, check_events, check_operations, check_operations_verbose};
 pub use client_order::InOrder;
-pub use deprecated::*;
 pub use explain::explain;
 pub use history::{EventError, EventKind, HistoryEvent, Operation, operations_of};
 pub use model::{Model, partition_by_key};

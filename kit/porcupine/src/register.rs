@@ -1,7 +1,6 @@
 //! Models a register with read, write and compare-and-set, as in Jepsen's etcd tests.
 
 use crate::Model;
-pub use crate::deprecated::register::*;
 
 /// The input of an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

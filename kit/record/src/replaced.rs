@@ -1,4 +1,4 @@
-//! Maps removed tests to their successors. Bundles, scripts and grading tables still use old names.
+//! Maps removed tests to their successors. Stored results and tables of points name them.
 
 /// The package, the path of the old test, and the path of its successor.
 const REPLACED_TESTS: &[(&str, &str, &str)] = &[

@@ -27,7 +27,8 @@ impl TraceBuilder {
         event["t"] = self.t.into();
         event["server"] = server.into();
         event["thread"] = event.get("of").cloned().unwrap_or(self.thread.into());
-        self.steps.add(&serde_json::from_value(event).unwrap());
+        let event: record::trace::Event = serde_json::from_value(event).unwrap();
+        self.steps.take(&event.step().unwrap());
     }
 
     fn call(&mut self, from: Option<u64>, to: u64, request: &str, reply: &str) {
@@ -107,7 +108,6 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
     for (line, text) in lines.iter().zip(expected) {
         assert!(line.contains(text), "{text} is missing in {lines:#?}");
     }
-    assert_eq!(summary.layer_below(), Some("Log"));
 }
 
 #[test]

@@ -63,7 +63,7 @@ impl FakeRun {
         for (peer, name) in (0..).zip(names) {
             run.add(0, None, 0, What::Name { peer, name });
         }
-        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.add(0, None, 0, What::Operation { text: "get(k)" });
         run.add(0, None, 0, What::Shard { shard });
         run
     }
@@ -201,7 +201,7 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
 /// with this reply.
 fn hung_handler_report(reply: &str) -> Vec<String> {
     let mut run = FakeRun::new();
-    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+    run.add(0, None, 0, What::Operation { text: "get(k)" });
     run.send_from_test(2, "Kv.Get", "1");
     run.add(20, Some(2), 0, What::Deliver { call: 2 });
     for _ in 0..10 {
@@ -403,7 +403,7 @@ fn a_stuck_shard_has_its_last_move_and_the_last_configuration_of_each_group() {
         run.call([0, 1], "Kv.Push", &request, Some("false"));
     }
     run.fault(Fault::Kill { peer: 0 });
-    run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+    run.add(0, None, 0, What::Operation { text: "get(k)" });
     run.add(0, None, 0, What::Shard { shard: 8 });
     let lines = run.lines();
     let expected = [
@@ -650,7 +650,7 @@ fn a_slow_test_shows_the_time_weighted_median_operation() {
 fn a_state_that_is_too_large_comes_with_its_contents() {
     for (limit, is_shown) in [(500, true), (0, false)] {
         let mut run = FakeRun::with_finding(&Finding::new(FailureKind::TooCostly).expected(limit));
-        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.add(0, None, 0, What::Operation { text: "get(k)" });
         run.state(0, 1, "S { applied: 9, replies: [] }");
         run.state(1, 1, &format!("S {{ applied: 9, replies: {:?} }}", ["an old reply"; 40]));
         let text = run.report();
@@ -864,7 +864,7 @@ fn a_long_wait_chain_names_each_link() {
     for has_client in [true, false] {
         let mut run = FakeRun::new();
         if has_client {
-            run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+            run.add(0, None, 0, What::Operation { text: "get(k)" });
         }
         run.now = 10_000 * MS;
         for (line, thread) in (60..).zip([0, 21, 22, 23, 24, 25]) {
@@ -1068,7 +1068,7 @@ fn a_blocked_thread_ends_the_report_and_folds_only_the_calls_that_succeed() {
 fn a_long_report_repeats_the_end_of_its_wait_chain() {
     for (field_count, is_repeated) in [(1, false), (20, true)] {
         let mut run = FakeRun::new();
-        run.add(0, None, 0, What::Operation { peer: None, text: "get(k)" });
+        run.add(0, None, 0, What::Operation { text: "get(k)" });
         run.now = 10_000 * MS;
         for server in 0..4 {
             let fields = Vec::from_iter((0..field_count).map(|n| format!("f{n}: {server}")));

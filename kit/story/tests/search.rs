@@ -21,7 +21,11 @@ fn words_match_as_typed_or_as_copied_from_a_report() {
     for words in found.iter().chain(&missed) {
         let mut search = search(words);
         add(&mut search, 0, None, What::Action { text });
-        assert_eq!(search.finish().len() == 2, found.contains(words), "{words}");
+        assert_eq!(
+            search.into_matches(true).into_lines().len() == 2,
+            found.contains(words),
+            "{words}"
+        );
     }
 }
 
@@ -40,7 +44,7 @@ fn the_rust_name_of_an_rpc_finds_its_steps() {
     ] {
         let mut search = search(words);
         add(&mut search, 0, None, What::Call { message: 1, method, arguments: r#"{"op":"Put"}"# });
-        assert_eq!(search.finish().len() == 2, is_found, "{words}");
+        assert_eq!(search.into_matches(true).into_lines().len() == 2, is_found, "{words}");
     }
 }
 
@@ -49,7 +53,7 @@ fn an_unclosed_quote_belongs_to_its_word() {
     for words in [r#"value="x Put"#, r#"value="x key="k"#, r#"y" "client 1""#] {
         let mut search = search(words);
         add(&mut search, 0, None, What::Action { text: r#"client 1 Put key="k", value="x y""# });
-        assert_eq!(search.finish().len(), 2, "{words}");
+        assert_eq!(search.into_matches(true).into_lines().len(), 2, "{words}");
     }
 }
 
@@ -57,7 +61,7 @@ fn an_unclosed_quote_belongs_to_its_word() {
 fn a_long_line_keeps_its_match() {
     let mut search = search("needle");
     add(&mut search, 0, None, What::Action { text: &format!("{0}needle{0}", "é".repeat(3000)) });
-    let line = &search.finish()[1];
+    let line = &search.into_matches(true).into_lines()[1];
     assert!(line.contains("éneedleé") && line.len() < 700, "{line}");
 }
 
@@ -90,7 +94,7 @@ fn a_long_run_keeps_its_numbers_its_slow_replies_and_its_late_copies() {
     }
     reply(&mut search, 2);
     deliver(&mut search, 25_001, 3);
-    let lines = search.finish();
+    let lines = search.into_matches(true).into_lines();
     assert_eq!(lines[0], "25001 matches in the 25001 steps until 9.000 s:");
     assert_eq!(lines[2], "     2   0.007 client → S0 Ask 2 ⇒ true");
     assert!(lines[16].starts_with("... 24971 more"), "{lines:#?}");
@@ -104,7 +108,7 @@ fn details_can_be_skipped() {
         let mut steps = Steps::until(9).with_details(keeps_details);
         let what = What::Detail { text: "a detail" };
         steps.take(&Step { t: 0, thread: 0, name: "main", server: None, site: None, what });
-        let lines = Told::of_account(Story::default(), steps).all_steps();
+        let lines = Told::of_account(Story::default(), steps).all_steps(str::to_owned);
         assert_eq!(lines.contains("a detail"), keeps_details);
     }
 }

@@ -9,7 +9,8 @@ fn report(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
     for (second, (thread, fields)) in (1_u64..).zip(events) {
         let t = second * 1_000_000_000;
         let line = format!(r#"{{"t":{t},"thread":{thread},"name":"ticker",{fields}}}"#);
-        steps.add(&serde_json::from_str(&line).unwrap());
+        let event: record::trace::Event = serde_json::from_str(&line).unwrap();
+        steps.take(&event.step().unwrap());
     }
     Told::new(steps, finding).story.steps.into_iter().map(|step| step.text).collect()
 }
@@ -105,7 +106,8 @@ fn a_short_line_keeps_a_lost_vote_before_lost_counters() {
         let counters = String::from_iter((0..7).map(|n| format!("long_counter_{n}={count} ")));
         let text = format!("{counters} the_vote_of_this_term={vote}");
         let line = format!(r#"{{"t":1,"thread":1,"kind":"state","peer":0,"text":"{text}"}}"#);
-        steps.add(&serde_json::from_str(&line).unwrap());
+        let event: record::trace::Event = serde_json::from_str(&line).unwrap();
+        steps.take(&event.step().unwrap());
     }
     let story = Told::new(steps, &Finding::new(FailureKind::Violation)).story;
     let brief = &story.steps[0].brief;

@@ -15,7 +15,6 @@
 #![expect(clippy::disallowed_macros, reason = "the allocator needs a real thread-local")]
 
 mod cluster;
-mod deprecated;
 mod driver;
 pub mod faults;
 mod platform;
@@ -34,7 +33,6 @@ pub use cluster::status::Status;
 pub use cluster::test_network::TestNetwork;
 pub use cluster::wiring::Net;
 pub use cluster::{Cluster, ONE_SERVER_RULE, processes};
-pub use deprecated::*;
 pub use driver::entry::{
     test, test_alone, test_in_real_time, test_in_virtual_time, test_mostly_waiting,
 };
@@ -44,7 +42,7 @@ pub use faults::{CrashPoint, LateRequests, Machine, SaveAlarm};
 pub use record::{FailureKind, Finding};
 pub use report::logging::lab_logs;
 pub use run::allocator::CountingAllocator;
-pub use run::annotations::{note_action, note_change, note_result, note_wait};
+pub use run::annotations::{note_action, note_change, note_result};
 #[doc(hidden)]
 pub use run::annotations::{note_call, note_caller, note_detail, trace_call};
 pub use run::child_test::{ChildOutput, ChildTest};

@@ -1,10 +1,4 @@
-//! Exports the form of `Plan` that `build.rs` has selected for the lab's hidden tests.
+//! An empty package. The manifest of a MapReduce lab from release ac362291 names it, and that
+//! release's updater keeps the line. Without the package, Cargo could not load such a workspace.
 //!
-//! This is a crate of its own because a grader compiles it again for each submission.
-
-#[cfg(not(old_plan))]
-#[doc(hidden)]
-pub use tester_mapreduce::Plan;
-#[cfg(old_plan)]
-#[doc(hidden)]
-pub use tester_mapreduce::deprecated::OldPlan as Plan;
+//! Today's updater removes the line, so the next release can delete this package.

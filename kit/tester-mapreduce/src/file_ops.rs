@@ -99,9 +99,7 @@ impl Program {
     fn job_relative_name(&self, path: &Path) -> Option<String> {
         let inside = path.strip_prefix(&self.machine.folder).unwrap_or(path);
         let name = inside.strip_prefix(".").unwrap_or(inside);
-        let is_ours = name.is_relative()
-            || self.machine.mode != FileMode::SharedProcess
-                && path.starts_with(std::env::temp_dir());
+        let is_ours = name.is_relative() || path.starts_with(std::env::temp_dir());
         is_ours.then(|| name.display().to_string())
     }
 

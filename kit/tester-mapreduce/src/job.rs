@@ -74,7 +74,7 @@ impl<'a> Job<'a> {
         Self::start_in(FileMode::FileFaults, solution, site, folder, plan)
     }
 
-    pub(crate) fn start_in(
+    fn start_in(
         mode: FileMode,
         solution: Solution,
         site: &'a Site,
@@ -125,10 +125,8 @@ impl<'a> Job<'a> {
             failure: Arc::default(),
             plan,
         };
-        if mode != FileMode::SharedProcess {
-            tester::programs::enter(&job.machine.folder);
-            job.prepare_report();
-        }
+        tester::programs::enter(&job.machine.folder);
+        job.prepare_report();
         let machine = Arc::downgrade(&job.machine);
         site.test
             .describe_server(site.number, move || machine.upgrade()?.coordinator.get()?.describe());
@@ -265,12 +263,8 @@ impl<'a> Job<'a> {
         let end = ClientEnd::new(RecordingTransport { end, worker: Arc::clone(&worker) });
         let app = RecordingApp { app: Arc::clone(&self.plan.app), worker: Arc::clone(&worker) };
         let work = self.solution.work;
-        let folder = match self.machine.mode {
-            FileMode::SharedProcess => self.machine.folder.clone(),
-            _ => ".".into(),
-        };
         let main = move || {
-            work(end, &app, &env, &folder);
+            work(end, &app, &env, Path::new("."));
             app.worker.end(Ending::Returned);
         };
         // The worker may crash before `go` returns, so this thread stays out of its process.

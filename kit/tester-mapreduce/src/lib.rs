@@ -2,7 +2,6 @@
 //! messages. They use real files in a temporary folder.
 //!
 //! Tests use this crate through the lab's adapter, `mapreduce/tests/mapreduce/simulated_job.rs`.
-//! Only what the lab's tests export is a stable interface.
 //!
 //! labstd redirects `process::exit`, `process::id` and printing to the simulated process. This
 //! crate logs tasks, RPCs and file operations, and formats failure reports from this log. Searches
@@ -25,8 +24,6 @@ mod checks;
 #[doc(hidden)]
 pub mod concurrent_attempts;
 mod connection;
-#[doc(hidden)]
-pub mod deprecated;
 mod diagnosis;
 #[doc(hidden)]
 pub mod earlier_job;

@@ -1,5 +1,4 @@
-//! The parameters of a simulated MapReduce job. Hidden tests construct [`Site`] and [`Plan`] with
-//! struct literals, so adding a field would break them.
+//! The parameters of a simulated MapReduce job.
 
 use std::sync::Arc;
 
@@ -36,8 +35,6 @@ pub(crate) enum FileMode {
     Portable,
     /// Where they are intercepted, file operations take time, and workers stall and crash there.
     FileFaults,
-    /// Like `Portable`, but other jobs run in this process, so the current folder stays as it is.
-    SharedProcess,
 }
 
 /// The application, the inputs, the size and the faults of a job.

@@ -11,7 +11,6 @@
 
 mod clerk_processes;
 pub mod clients;
-mod deprecated;
 pub mod kv;
 pub mod register;
 pub mod sharded;

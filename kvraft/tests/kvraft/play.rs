@@ -67,7 +67,7 @@ impl Lab for Play {
     }
 
     fn painter(&self) -> Painter<Self::Node> {
-        self.parties.painter_with_raft(tester::read_raft!(kvraft::KvServer), |client| {
+        self.parties.painter(tester::read_raft!(kvraft::KvServer), |client| {
             client.offer("Get", format!("get {} k", client.name));
             client.offer("Put", format!("put {} k $", client.name));
             client.offer("Append", format!("append {} k $", client.name));

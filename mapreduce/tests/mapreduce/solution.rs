@@ -3,7 +3,7 @@
 //! | module | what |
 //! |---|---|
 //! | `bad_input`, `bad_records`, `broken_outputs`, `command_lines` | mistakes of users and of applications |
-//! | `releases` | command lines and hidden tests of earlier releases |
+//! | `documented` | the command lines of MIT's handouts and of our README |
 //! | `reports` | programs that print, and what a failed test shows and keeps |
 //! | `folders` | only one job can use a folder at a time |
 //! | `lost_workers` | how soon lost workers and a lost coordinator are noticed |
@@ -22,10 +22,10 @@ mod bad_input;
 mod bad_records;
 mod broken_outputs;
 mod command_lines;
+mod documented;
 mod folders;
 mod lost_workers;
 mod refinements;
-mod releases;
 mod reports;
 mod resource_limits;
 mod simulated;

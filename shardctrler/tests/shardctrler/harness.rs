@@ -247,27 +247,6 @@ pub(crate) fn check_transfers(clerk: &Clerk, more: &Config, fewer: &Config) {
     }
 }
 
-/// Like [`check_transfers`], but the report does not show the wrong change.
-#[track_caller]
-#[allow(dead_code, reason = "for mine.rs")]
-pub(crate) fn check_owners(more: &Config, fewer: &Config) {
-    for (shard, owner) in more.shards.iter().enumerate() {
-        if fewer.groups.contains_key(owner) {
-            let other = fewer.shards[shard];
-            ensure_eq!(
-                *owner,
-                other,
-                WrongResult { shard },
-                "non-minimal transfer of shard {shard}: its owner must not change"
-            );
-        }
-    }
-}
-
-// Releases have given this name to both functions. An update keeps a workspace's meaning.
-#[allow(unused_imports, reason = "for mine.rs")]
-pub(crate) use check_transfers as check_kept;
-
 /// Runs ten threads, each with its own clerk, and waits until they end.
 #[track_caller]
 pub(crate) fn ten_clerks(ctx: &Context, cluster: &Controllers, work: fn(Gid, &Clerk)) {

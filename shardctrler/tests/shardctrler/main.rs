@@ -28,7 +28,6 @@ mod multi;
 #[cfg(feature = "fixtures")]
 mod refusals;
 #[cfg(feature = "fixtures")]
-mod releases;
 mod stale;
 mod sweeps;
 mod walk;

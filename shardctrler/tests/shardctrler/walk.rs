@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::faults::{Crashes, Faults, Walk, one_of, twins_with};
+use tester::faults::{Crashes, Faults, Walk, one_of, twins};
 use tester::shares::{self, Change};
 use tester::{Context, Helper, LateRequests, Net, ensure_eq};
 
@@ -249,7 +249,7 @@ fn twins_X() {
                 ends.connect(0..cluster.n());
                 (Clerk::new(ends.ends()), ends)
             };
-            let clients = twins_with(&cluster, new_clerk, |leader, (clerk, ends)| {
+            let clients = twins(&cluster, new_clerk, |leader, (clerk, ends)| {
                 let number = numbers.next().expect("there is no end");
                 let mut client = Client::new(ctx, number, clerk);
                 ends.disconnect((0..cluster.n()).filter(|&i| i != leader));

@@ -4,7 +4,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::{check_dead_server, check_reads_at_old_leaders};
-use tester::faults::{Faults, Kind, Parties, twins_with};
+use tester::faults::{Faults, Kind, Parties, twins};
 use tester::kv::append;
 use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
 use tester::{Amount, Net, SaveAlarm, wait_for};
@@ -150,7 +150,7 @@ fn twins_X() {
                 let links = h.links();
                 (Clerk::new(links.to_all(h.ctrler().cluster().names()), links.make_end()), links)
             };
-            let clients = twins_with(h.group(0), new_clerk, |leader, (clerk, links)| {
+            let clients = twins(h.group(0), new_clerk, |leader, (clerk, links)| {
                 let key = format!("k{}", keys.next().expect("there is no end"));
                 let others = h.group(0).names().iter().enumerate().filter(|(i, _)| *i != leader);
                 others.for_each(|(_, name)| links.open(name.as_str(), false));

@@ -1,8 +1,8 @@
 //! Thread-local values with the API of std.
 
 use std::cell::{Cell, RefCell};
+use std::fmt;
 use std::rc::Rc;
-use std::{fmt, ptr};
 
 use super::locals::{LocalValue, Locals};
 use crate::{real, sim};
@@ -41,7 +41,7 @@ macro_rules! thread_local {
             $(#[$attribute])*
             // As in std, the key is a constant, because an `impl` block cannot have a static.
             $visibility const $name: $crate::thread::LocalKey<$type> =
-                $crate::thread::LocalKey::new(|| $init).with_address(|| {
+                $crate::thread::LocalKey::new(|| $init, || {
                     // A linker may merge equal read-only statics, but never writable ones.
                     static mut IDENTITY: u8 = 0;
                     (&raw const IDENTITY).addr()
@@ -55,16 +55,9 @@ macro_rules! thread_local {
 /// when it ends.
 pub struct LocalKey<T: 'static> {
     init: fn() -> T,
-    identity: Identity,
-}
-
-/// The address that identifies a key. A constant has no unique address of its own.
-#[derive(Clone, Copy)]
-enum Identity {
-    OwnAddress,
-    ReadOnly(&'static u8),
-    /// A function, because before Rust 1.90 a constant cannot refer to a writable static.
-    Writable(fn() -> usize),
+    /// Returns the address that identifies the key, since a constant has none of its own. This is
+    /// a function because, before Rust 1.90, a constant cannot refer to a writable static.
+    address: fn() -> usize,
 }
 
 /// The error of [`LocalKey::try_with`]: the thread is ending and has already
@@ -92,29 +85,8 @@ fn with_locals<R>(access: impl FnOnce(&mut Locals) -> R) -> Option<R> {
 impl<T: 'static> LocalKey<T> {
     /// Creates a key; for the macro.
     #[doc(hidden)]
-    pub const fn new(init: fn() -> T) -> Self {
-        LocalKey { init, identity: Identity::OwnAddress }
-    }
-
-    /// Makes all copies of a key share their values; for the macro.
-    #[doc(hidden)]
-    pub const fn with_address(self, address: fn() -> usize) -> Self {
-        LocalKey { identity: Identity::Writable(address), ..self }
-    }
-
-    /// Like `with_address`, but a linker may merge two such identities.
-    #[doc(hidden)]
-    #[deprecated = "use the macro `thread_local!`"]
-    pub const fn with_identity(self, identity: &'static u8) -> Self {
-        LocalKey { identity: Identity::ReadOnly(identity), ..self }
-    }
-
-    fn address(&'static self) -> usize {
-        match self.identity {
-            Identity::OwnAddress => ptr::from_ref(self).addr(),
-            Identity::ReadOnly(byte) => ptr::from_ref(byte).addr(),
-            Identity::Writable(address) => address(),
-        }
+    pub const fn new(init: fn() -> T, address: fn() -> usize) -> Self {
+        LocalKey { init, address }
     }
 
     /// Calls `body` with the value of the calling thread.
@@ -133,7 +105,7 @@ impl<T: 'static> LocalKey<T> {
     ///
     /// If the thread is ending and has already dropped the value.
     pub fn try_with<R>(&'static self, body: impl FnOnce(&T) -> R) -> Result<R, AccessError> {
-        let key = self.address();
+        let key = (self.address)();
         let value = match with_locals(|locals| locals.get(key)) {
             Some(Some(Some(value))) => value,
             Some(None) => {
@@ -148,7 +120,7 @@ impl<T: 'static> LocalKey<T> {
 
     /// Initializes the calling thread's value. Returns `value` if it was already initialized.
     fn initialize(&'static self, value: T) -> Option<T> {
-        let key = self.address();
+        let key = (self.address)();
         if with_locals(|locals| locals.get(key).is_none()) != Some(true) {
             return Some(value);
         }

@@ -56,7 +56,7 @@ impl<'a> What<'a> {
             "stopping" => What::Stopping { peer: number("peer")? },
             "fault_add_server" => What::Listen { to: number("peer") },
             "action" => What::Action { text },
-            "operation" => What::Operation { peer: number("peer"), text },
+            "operation" => What::Operation { text },
             "access" => {
                 let (key, value) = text.split_at_checked(number("key_bytes")? as usize)?;
                 What::Access { key, value: is("is_write").then_some(value) }

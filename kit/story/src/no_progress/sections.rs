@@ -37,9 +37,6 @@ impl<'a> Sections<'a> {
     pub(super) fn add_wait_chain(&mut self) -> WaitReporter<'a> {
         let Progress { finding, threads, loops, rpc_stats, end, .. } = self.progress;
         self.period.behind.clone_from(&finding.servers);
-        if self.period.behind.is_empty() {
-            self.period.behind.extend(self.followed.and_then(|(_, it)| it.peer));
-        }
         let mut waits = WaitReporter { threads, loops, rpc_stats, end: *end, reported: vec![] };
         if let Some((thread, operation)) = self.followed {
             self.period.chain = waits.describe_chain(thread, operation);
@@ -92,7 +89,7 @@ impl<'a> Sections<'a> {
         let Progress { finding, states, faults, .. } = self.progress;
         // With a limit of 0, as for a snapshot that is not allowed, a shorter field would not help.
         if finding.expected.as_deref() != Some("0") {
-            let is_shown = |id| self.is_relevant(id) && !faults.is_down(id);
+            let is_shown = |id| !faults.is_down(id);
             self.period.longest_field = states.describe_longest_field(&is_shown);
         }
     }
@@ -103,7 +100,7 @@ impl<'a> Sections<'a> {
         self.period.situation.extend(changes.regressions.values().cloned());
         // A group that is down may have taken a shard with it.
         let is_in_groups = threads.operations.has_clients && names.config_group().is_some();
-        let is_shown = |id| self.is_relevant(id) && (is_in_groups || !faults.is_down(id));
+        let is_shown = |id| is_in_groups || !faults.is_down(id);
         let shard = self.followed.and_then(|(_, it)| it.shard);
         let fields = Fields::new(shard, finding.index, finding.key.as_slice());
         self.period.fields = states.fields(fields, &is_shown, faults, *end);
@@ -174,12 +171,6 @@ impl<'a> Sections<'a> {
             self.period.chain_end = None;
             self.period.fields.clear();
         }
-    }
-
-    /// Returns whether the report concerns a server. Each job of a test has its own server, and is
-    /// independent of the others.
-    fn is_relevant(&self, server: u64) -> bool {
-        self.followed.and_then(|(_, it)| it.peer).is_none_or(|awaited| awaited == server)
     }
 }
 

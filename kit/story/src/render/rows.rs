@@ -33,11 +33,6 @@ pub fn lines(story: &Story, length: Length) -> Vec<String> {
     format(story, length, &str::to_owned).into_iter().flat_map(|block| block.rows).collect()
 }
 
-/// Formats the steps of a report, as [`lines`] does with [`Length::Core`].
-pub fn background(story: &Story) -> Vec<String> {
-    lines(story, Length::Core)
-}
-
 fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
     let plain = |rows| Block { rows, is_marked: false };
     if !story.account.is_empty() {

@@ -167,8 +167,6 @@ pub(crate) struct Continuation {
 /// What the test has declared about a client's operation.
 #[derive(Debug, Default)]
 pub(crate) struct OperationInfo {
-    /// Its server, if it has only one.
-    pub(crate) awaited_server: Option<u64>,
     /// The number of its client.
     pub(crate) client: Option<u64>,
     pub(crate) key: Option<String>,

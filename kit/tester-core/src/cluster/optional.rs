@@ -1,5 +1,5 @@
-//! Calls a server's optional methods, such as `describe`. Student code that predates such a method
-//! may use the same name with a different signature, and must still compile.
+//! Calls a server's optional methods, such as `describe`. A student's own method
+//! may have the same name with a different signature, and must still compile.
 //!
 //! This relies on two rules of method resolution: inherent methods take precedence over trait
 //! methods, and a `self` method whose bounds hold wins over a `&self` one (autoref specialization).

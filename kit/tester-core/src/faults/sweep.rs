@@ -204,19 +204,6 @@ impl Scene<'_> {
         self.move_on(situation, self.poll_until(limit, holds));
     }
 
-    /// Lets time pass until a condition holds, but not longer than `limit`. Returns whether it
-    /// holds.
-    #[deprecated = "use `wait_until`, which checks the run without faults"]
-    pub fn run_until(&self, limit: Duration, holds: impl FnMut() -> bool) -> bool {
-        self.poll_until(limit, holds)
-    }
-
-    /// Begins the next step, without a condition.
-    #[deprecated = "use `move_on` or `reach`, which check the situation"]
-    pub fn reached(&self, state: &str) {
-        self.next_step(&format!("the workload assumes that {state}"));
-    }
-
     /// Restarts these leaders and lets them lead again, because a follower would reject the copies
     /// of their clients' requests unread.
     fn restart_leaders(&self, leaders: &[(usize, Parties)]) {

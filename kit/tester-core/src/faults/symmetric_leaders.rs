@@ -16,18 +16,12 @@ const LEADER_WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 /// server. Both leaders get the same number of clients, so their requests have equal numbers and
 /// log indexes. The partition heals while the old leader's clients still wait.
 ///
+/// `start` also gets a clerk. `make_clerk` runs before the partition, because a constructor that
+/// calls the old leader may wait until the partition ends.
+///
 /// Returns the results of `start`. The caller connects these clients to all servers.
 #[track_caller]
-#[doc(alias = "symmetric leaders")]
-pub fn twins<N: Node, T>(cluster: &Cluster<N>, mut start: impl FnMut(usize) -> T) -> Vec<T> {
-    twins_with(cluster, || (), |leader, ()| start(leader))
-}
-
-/// Like [`twins`], but `start` also gets a clerk. `make_clerk` runs before the partition, because a
-/// constructor that calls the old leader may wait until the partition ends.
-#[doc(hidden)]
-#[track_caller]
-pub fn twins_with<N: Node, C, T>(
+pub fn twins<N: Node, C, T>(
     cluster: &Cluster<N>,
     make_clerk: impl FnMut() -> C,
     mut start: impl FnMut(usize, C) -> T,

@@ -5,7 +5,6 @@
 //! harmless, so it fails no test: the report of a failure only shows it.
 
 use std::any::Any;
-use std::panic::AssertUnwindSafe;
 
 use labrt::steps::What;
 use labrt::time::Duration;
@@ -87,7 +86,7 @@ impl<V, M> Rules<V, M> {
         + 'static,
     ) -> Self {
         let compare = labrt::trace::is_recorded().then(|| Box::new(compare) as Compare<V>);
-        Rules { compare: AssertUnwindSafe(compare), reference: Some(reference), ..self }
+        Rules { compare, reference: Some(reference), ..self }
     }
 }
 

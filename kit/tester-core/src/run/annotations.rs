@@ -8,8 +8,8 @@ labrt::trace_events! {
     /// The test does or sees what `text` says.
     Action = "action" {}
 
-    /// A client begins the operation in `text`. If it is about only one server, this is `peer`.
-    Operation = "operation" { peer: Option<usize> }
+    /// A client begins the operation in `text`.
+    Operation = "operation" {}
 
     /// The operation is about a key, which is the first `key_bytes` of `text`. The rest is the
     /// value that it writes.
@@ -56,19 +56,13 @@ pub fn note_action(text: impl FnOnce() -> String) {
     trace::note(Action {}, text);
 }
 
-/// Adds a wait for a server to the trace summary. If the run ends without its
-/// [result](note_result), the summary begins there.
-pub fn note_wait(server: usize, text: impl FnOnce() -> String) {
-    trace::note(Operation { peer: Some(server) }, text);
-}
-
 /// Signals that the thread may have changed its server's [description](crate::Node::describe). The
 /// tester detects this itself only when the code under test releases a lock.
 pub fn note_change() {
     trace::note(Change {}, String::new);
 }
 
-/// Adds a result to the thread's latest [action](note_action) or [wait](note_wait).
+/// Adds a result to the thread's latest [action](note_action).
 pub fn note_result(text: impl FnOnce() -> String) {
     trace::note(Ending {}, text);
 }
@@ -80,7 +74,7 @@ pub fn note_client(number: usize) {
 
 /// Adds the start of a client operation to the trace summary.
 pub fn note_operation(text: impl FnOnce() -> String) {
-    trace::note(Operation { peer: None }, text);
+    trace::note(Operation {}, text);
 }
 
 /// Traces a call into the code under test that is not a client operation. `text` returns

@@ -78,14 +78,6 @@ impl Stage {
         self.fail(finding!(NoProgress), why)
     }
 
-    /// Fails the test unless `found` is `expected`. `what` is the first line of the failure.
-    #[track_caller]
-    pub fn expect(&self, what: &str, expected: &str, found: &str) {
-        if found != expected {
-            self.mismatch(what, expected, found);
-        }
-    }
-
     /// Fails the test because an expectation is wrong.
     #[track_caller]
     pub fn mismatch(&self, what: &str, expected: &str, found: &str) -> ! {

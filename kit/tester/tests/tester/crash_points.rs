@@ -1,34 +1,28 @@
-//! Tests the deprecated `Machines` API, which crashes a server at a chosen save.
+//! Tests machines that fail at a chosen save.
 
-#![expect(deprecated, reason = "programs of earlier releases use `Machines`")]
-
-use std::sync::Arc;
-
-use labrt::time::Duration;
-use tester::{Cluster, CrashPoint, Machines, Net, TestNetwork};
+use tester::faults::Faults;
+use tester::{Cluster, CrashPoint, Net};
 
 use crate::counter::{Counter, get};
 
 #[test]
 fn a_machine_fails_right_before_or_after_a_save() {
     tester::test("Test: crash points", |ctx| {
-        let network = TestNetwork::new(ctx, Net::Reliable);
-        let machines = Arc::new(Machines::new(&network));
-        let booted = Arc::clone(&machines);
-        let cluster =
-            Cluster::on(&network, "", 2, move |setup| Counter::make(booted.boot(setup).0));
+        Faults::new(ctx);
+        let cluster = Cluster::new(ctx, 2, Net::Reliable, Counter::make);
+        let machine = || cluster.machine(0).expect("with faults, each server has a machine");
         let clerk = cluster.clerk_ends();
         clerk.connect([0]);
         let server = &clerk.ends()[0];
         for (saved, before) in [(false, 0), (true, 1)] {
-            machines.crash_at(0, CrashPoint { after: 1, saved });
+            machine().crash_at(Some(CrashPoint { after: 1, saved }));
             assert_eq!(get(server), Some(before + 1));
             assert_eq!(get(server), None, "no reply leaves the machine");
             let dead = cluster.node(0).expect("the cluster has not crashed the server");
             assert!(!dead.reaches(1), "no call leaves the machine");
-            assert_eq!(machines.next_failure(Duration::ZERO), Some(0));
+            assert!(machine().has_failed());
             cluster.restart(0);
-            assert_eq!(machines.next_failure(Duration::ZERO), None);
+            assert!(!machine().has_failed());
         }
         assert_eq!(get(server), Some(4), "the last save took effect");
     });

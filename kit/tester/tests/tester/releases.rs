@@ -1,15 +1,10 @@
-//! Checks that tests and scripts written for earlier releases keep working.
-
-#![expect(deprecated)]
+//! Checks that stored `LAB_REPORT` lines and values of `LAB_EDITS` keep their meaning.
 
 use std::mem::discriminant;
 
 use labrt::time::Duration;
 use serde_json::{Map, Value};
-use tester::kv::{Clerk, Harness};
-use tester::{Amount, Cluster, Net, Site, Specimen, Told, Verdict, test};
-
-use crate::counter::Counter;
+use tester::{Amount, CheckResult, ChildTest, test};
 
 /// The lines that releases wrote to `LAB_REPORT` for a failed run. Each has all fields of 74d687e.
 const REPORT_LINES: [&str; 5] = [
@@ -24,7 +19,7 @@ const REPORT_LINES: [&str; 5] = [
 fn all_variables_are_accepted_and_the_report_has_all_fields() {
     let folder = tempfile::tempdir().expect("the system can create a folder");
     let report = folder.path().join("report");
-    let mut child = Specimen::new().env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
+    let mut child = ChildTest::new().env("LAB_REPORT", &report).env("LAB_BUNDLE", folder.path());
     for variable in "LAB_CLOCK=virtual LAB_SEED=0x2a LAB_RUNS=1 LAB_ENGINE=os LAB_CHECK=1 \
         LAB_LIMIT=1.5 LAB_PREEMPT=0 LAB_WATCHDOG=30 LAB_BACKTRACE=0 LAB_SERVERS=threads VERBOSE=2 \
         LAB_SWEEP=5 LAB_VIEWS=0 LAB_STORY=0 LAB_RECORD=1"
@@ -33,10 +28,10 @@ fn all_variables_are_accepted_and_the_report_has_all_fields() {
         let (name, value) = variable.split_once('=').expect("each variable has a value");
         child = child.env(name, value);
     }
-    let output: Option<Told> = child.run(|| {
+    let output = child.run(|| {
         test("Test: a release", |ctx| {
             ctx.cover("a situation", true);
-            ctx.examine(|| Verdict::Failed("on purpose".into()));
+            ctx.post_run_check(|| CheckResult::Failed("on purpose".into()));
         });
     });
     let Some(output) = output else { return };
@@ -49,7 +44,7 @@ fn all_variables_are_accepted_and_the_report_has_all_fields() {
     }
     assert_eq!((&today["seed"], &today["verdict"]), (&"0x2a".into(), &"failed".into()));
     let location = today["place"].as_str().expect("the failure has a place");
-    assert!(location.contains("releases.rs"), "{location} is not the caller of `examine`");
+    assert!(location.contains("releases.rs"), "{location} is not the caller of `post_run_check`");
 }
 
 /// `lab explain` of 5b7197e4 printed the first two values. The third has its other edits.
@@ -63,7 +58,7 @@ fn the_edits_of_a_release_are_applied() {
         ),
         ("skip:3,end:1000001,mute:0,hash:1", "[5, 5, 5], ends: false"),
     ] {
-        let output: Option<Told> = Specimen::new().env("LAB_EDITS", edits).run(|| {
+        let output = ChildTest::new().env("LAB_EDITS", edits).run(|| {
             test("Test: the edits of a release", |ctx| {
                 labrt::thread::sleep(Duration::from_millis(900));
                 let limits = [Amount::Servers, Amount::Clients, Amount::Operations];
@@ -73,34 +68,4 @@ fn the_edits_of_a_release_are_applied() {
         let Some(output) = output else { return };
         output.assert_contains(&[effect, "the code has changed"]);
     }
-}
-
-struct UnusedClerk;
-
-impl Clerk for UnusedClerk {
-    fn get(&self, _: &str) -> String {
-        unreachable!()
-    }
-
-    fn put(&self, _: &str, _: &str) {
-        unreachable!()
-    }
-
-    fn append(&self, _: &str, _: &str) -> Option<String> {
-        unreachable!()
-    }
-}
-
-#[test]
-fn the_old_names_work() {
-    test("Test: the names of a release", |ctx| {
-        let site = Site::new(ctx, Net::Reliable);
-        let harness = Harness::new(Cluster::on(&site, "old", 5, Counter::make), |_| UnusedClerk);
-        let (majority, minority) = harness.part_from_leader();
-        assert_eq!((majority.len(), minority.len()), (3, 2));
-        harness.crash(0);
-        assert!(harness.cluster().node(0).is_none());
-        let _: fn() -> usize = tester::kept_log_bytes;
-        assert!(matches!(tester::CheckResult::Passed, Verdict::Sound));
-    });
 }

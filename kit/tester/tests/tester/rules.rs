@@ -202,19 +202,6 @@ fn passing_runs_mention_a_spent_budget_once_X() {
 }
 
 #[test]
-fn a_rule_about_replies_heads_the_report_of_a_later_failure_X() {
-    let body = |ctx: &Context| {
-        let cluster = Cluster::new(ctx, 2, Net::Reliable, |_| PlainNode(Arc::default()));
-        let rules = Rules::new(()).explain_reply("raft-2a:5", |(), step, _| Err(step.broke("no")));
-        cluster.check_rules(rules, READ_VIEW);
-        set_value(&cluster, 1, 5);
-        panic!("the symptom");
-    };
-    let Some(output) = ChildTest::new().run(|| test("Test", body)) else { return };
-    output.assert_contains(&["S1 breaks rule 5 of", "the symptom"]);
-}
-
-#[test]
 fn failure_suggests_adding_a_view_X() {
     let Some(output) = run_writes(ChildTest::new(), |_| None, &[5, 3], true) else { return };
     output.assert_contains(&["the symptom", "with a view, the tests could name the step"]);

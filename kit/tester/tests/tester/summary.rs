@@ -267,26 +267,6 @@ fn summary_shows_the_rpc_that_panicked() {
     assert_lines(&report!(panics_in_std), &steps);
 }
 
-fn never_returns(ctx: &Context) {
-    ctx.set_limit(ms(5000));
-    let (_cluster, ends) = start_cluster(ctx);
-    add_noise(&ends[0]);
-    tester::note_wait(1, || "waits for a value".to_owned());
-    while ends[1].call::<_, Option<String>>("Store.Get", "k") == Some(None) {
-        sleep(ms(1000));
-    }
-}
-
-#[test]
-fn timeout_summary_shows_the_wait_and_its_replies() {
-    let steps = [
-        "test has been waiting since 0.12 s: waits for a value",
-        "5× test → S1 Get",
-        r#""k" ⇒ 5× None"#,
-    ];
-    assert_lines(&report!(never_returns), &steps);
-}
-
 fn gets_a_duplicate(ctx: &Context) {
     let (_cluster, ends) = start_cluster(ctx);
     let late = tester::LateRequests::in_order();

@@ -265,12 +265,7 @@ fn send_one_note(ctx: &Context) {
         seen.in_phase_two.store(true, Relaxed);
         match &*std::env::var("FORM").unwrap() {
             "reach" => scene.reach("the note is there", ms(20), has_arrived),
-            "wait" => _ = scene.wait_until("the note is there", ms(20), has_arrived),
-            #[allow(deprecated)]
-            _ => {
-                scene.run_until(ms(20), has_arrived);
-                scene.reached("the note is there");
-            }
+            _ => _ = scene.wait_until("the note is there", ms(20), has_arrived),
         }
         if std::env::var("MISTAKE").is_ok() {
             assert!(!seen.late_request.load(Relaxed), "the note is late");
@@ -296,16 +291,11 @@ fn an_unreached_state_warns_or_optionally_fails() {
 
 #[test]
 fn a_report_claims_no_state_that_a_fault_prevented() {
-    for (form, when) in [
-        ("reach", "when the workload moves on"),
-        ("released", "when the workload assumes that the note is there"),
-    ] {
-        // The first point is the start of the sender.
-        let child = with_bug("late").env("LAB_EDITS", "fault:0:stalls:1");
-        let Some(failed) = run_one_note(child, form, "1") else { return };
-        failed.assert_caught(&[&["the note is late"], &[when]]);
-        assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
-    }
+    // The first point is the start of the sender.
+    let child = with_bug("late").env("LAB_EDITS", "fault:0:stalls:1");
+    let Some(failed) = run_one_note(child, "reach", "1") else { return };
+    failed.assert_caught(&[&["the note is late"], &["when the workload moves on"]]);
+    assert!(!failed.stderr.contains("warning"), "{}", failed.stderr);
 }
 
 #[test]

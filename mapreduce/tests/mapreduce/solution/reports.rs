@@ -7,12 +7,12 @@ use std::sync::Arc;
 
 use mrapps::{App, Env, Sink, Values};
 use tester::{ChildTest, Context};
-use tester_mapreduce::Plan;
+use tester_mapreduce::{ARE_WATCHED, Job, Plan, Program, Site};
 
 use crate::evidence::Evidence;
 use crate::outputs::assert_same;
 use crate::processes::place::{EndedJob, Place};
-use crate::simulated_job::{ARE_WATCHED, Job, Program, Site};
+use crate::simulated_job::SOLUTION;
 use crate::torture::write_inputs;
 
 /// Returns a command that runs a shell script before the program.
@@ -163,7 +163,7 @@ impl App for Litters {
 fn litter(ctx: &Context) {
     let folder = labrt::outside(tempfile::tempdir).expect("a folder");
     let plan = Plan::new(Arc::new(Litters), write_inputs(folder.path(), "in"), 1, 1);
-    Job::start(&Site::new(ctx), folder.path(), plan).check();
+    Job::start(SOLUTION, &Site::new(ctx), folder.path(), plan).check();
 }
 
 #[test]

@@ -26,11 +26,11 @@ use mapreduce::{
 use mrapps::App;
 use tempfile::TempDir;
 use tester::Context;
-use tester_mapreduce::Plan;
+use tester_mapreduce::{Job, Plan, Site};
 
 use crate::env::{Faults, SimulatedEnv, names};
 use crate::outputs::sorted_lines;
-use crate::simulated_job::{Job, Site};
+use crate::simulated_job::SOLUTION;
 use crate::solution::quiet_env;
 use crate::torture::{slow, write_inputs};
 use liar::Liar;
@@ -295,7 +295,13 @@ fn a_worker_that_crashes_at_once_leaves_the_test_running() {
         tester::programs::test("Test: early crashes", |ctx| {
             let folder = labrt::outside(tempfile::tempdir).expect("a folder");
             let plan = Plan::new(slow("wc"), write_inputs(folder.path(), "in"), 1, 40);
-            Job::start(&Site::new(ctx), folder.path(), Plan { faults: 7, ..plan }).check();
+            Job::start_with_file_faults(
+                SOLUTION,
+                &Site::new(ctx),
+                folder.path(),
+                Plan { faults: 7, ..plan },
+            )
+            .check();
         });
     }) else {
         return;

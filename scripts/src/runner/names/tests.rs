@@ -231,23 +231,6 @@ fn a_workspace_has_other_names_for_the_same_tests() {
     }
 }
 
-#[test]
-fn the_name_of_a_replaced_test_selects_its_successor() {
-    let tests = [
-        Test::new("raft", "torture::sweep_snapshots_X"),
-        Test::new("shardctrler", "sweeps::sweep_new_leader_X"),
-        Test::new("shardkv", "stale::deposed_leader_X"),
-        Test::new("raft", "torture::sweep_new_leader_X"),
-    ];
-    for (name, expected) in [
-        ("catching_up_X", &tests[..1]),
-        ("raft:torture::catching_up_X", &tests[..1]),
-        ("deposed_leader_X", &tests[1..3]),
-    ] {
-        assert_eq!(select(&[name.to_owned()], Years::new(None, None), &tests).unwrap(), expected);
-    }
-}
-
 fn resolve_fragment(name: &str, year: Option<u16>) -> Result<String> {
     let found = select_fuzzy(&[name.to_owned()], years(year), &sample_tests())?;
     Ok(Vec::from_iter(found.iter().map(Test::name)).join(" "))

@@ -26,8 +26,8 @@ fn check(path: &Path) -> usize {
     count
 }
 
-/// A type with a field from another lab must not derive it: a student may have written that lab
-/// from an older skeleton, without `Debug`.
+/// A type with a field from another lab must not derive it: a student may have removed `Debug`
+/// in that lab.
 #[test]
 fn every_type_of_a_skeleton_has_debug() {
     let mut count = 0;

@@ -5,7 +5,7 @@ use std::fs;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, ReduceFunction};
-use tester::{Context, ensure_eq, fail};
+use tester::{ensure_eq, fail};
 
 /// Map and Reduce.
 type Application = (MapFunction, ReduceFunction);
@@ -19,7 +19,8 @@ const TEXTS: usize = 8;
 /// The separators between words.
 const GAPS: [&str; 6] = [" ", ", ", ".\n", "-", "'", " 42 "];
 
-/// Returns the crate's word count and inverted index. An older skeleton has neither.
+/// Returns the crate's word count and inverted index. A missing one must not stop the other tests
+/// from compiling.
 #[allow(dead_code, unused_imports, reason = "either the constants or the import are used")]
 fn applications() -> [Option<Application>; 2] {
     const WORD_COUNT: Option<Application> = None;
@@ -60,13 +61,13 @@ fn file(text: usize) -> String {
 
 /// Generates random texts, and checks the application's output. `expected` computes a word's result
 /// from its number of occurrences in each text.
-fn check_application(ctx: &Context, app: Option<Application>, expected: fn(&[usize]) -> String) {
+fn check_application(app: Option<Application>, expected: fn(&[usize]) -> String) {
     let Some(app) = app else {
-        ctx.warn(
-            "testing only the tasks: lib.rs lacks WORD_COUNT or INVERTED_INDEX, which the \
-             skeleton of a new workspace has",
-        );
-        return check_tasks();
+        fail!(
+            WrongResult,
+            "src/lib.rs lacks WORD_COUNT or INVERTED_INDEX: copy both constants, and the modules \
+             wc and ii if they are missing, from the skeleton in a new workspace"
+        )
     };
     let mut rng = labrt::rng();
     let mut times = BTreeMap::<String, [usize; TEXTS]>::new();
@@ -132,15 +133,15 @@ fn check_order() {
 
 #[test]
 fn word_count_1B() {
-    tester::test("Test (1B): word count", |ctx| {
-        check_application(ctx, applications()[0], |times| times.iter().sum::<usize>().to_string());
+    tester::test("Test (1B): word count", |_| {
+        check_application(applications()[0], |times| times.iter().sum::<usize>().to_string());
     });
 }
 
 #[test]
 fn inverted_index_1E() {
-    tester::test("Test (1E): inverted index", |ctx| {
-        check_application(ctx, applications()[1], |times| {
+    tester::test("Test (1E): inverted index", |_| {
+        check_application(applications()[1], |times| {
             let files = Vec::from_iter((0..TEXTS).filter(|&text| times[text] > 0).map(file));
             format!("{} {}", files.len(), files.join(","))
         });

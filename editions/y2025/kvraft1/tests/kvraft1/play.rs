@@ -85,7 +85,7 @@ impl Lab for Play {
 
     fn painter(&self) -> Painter<Self::Node> {
         let known_version = Arc::clone(&self.known_version);
-        self.parties.painter_with_raft(tester::read_raft!(kvraft1::KvServer), move |client| {
+        self.parties.painter(tester::read_raft!(kvraft1::KvServer), move |client| {
             client.offer("Get", format!("get {} {KEY}", client.name));
             // With the previous version, the user can see how a put is rejected.
             let known = known_version.get();

@@ -5,7 +5,6 @@
 //! 1. The clients' calls are recorded, and the history is checked.
 //! 2. In 2025 all clients use one lock. Here they also use a second lock, as in 2026.
 
-#[doc(hidden)]
 pub(crate) mod holders;
 
 use std::sync::Arc;
@@ -28,20 +27,6 @@ const HOLDING_TIME: Duration = Duration::from_millis(10);
 /// The length of a lock's name.
 const NAME_LENGTH: usize = 12;
 
-/// Adapts a test client to the lock's clerk trait. Its calls are counted and recorded.
-#[allow(dead_code, reason = "hidden tests may use it")]
-pub(crate) struct Recorded<'a>(pub(crate) &'a Client<Clerk>);
-
-impl kvsrv1::KvClerk for Recorded<'_> {
-    fn get(&self, key: &str) -> Result<(String, u64), kvsrv1::KvError> {
-        self.0.get(key).map_err(own)
-    }
-
-    fn put(&self, key: &str, value: &str, version: u64) -> Result<(), kvsrv1::KvError> {
-        self.0.put(key, value, version).map_err(own)
-    }
-}
-
 /// Converts the tester's error to an error of this crate.
 fn own(error: KvError) -> kvsrv1::KvError {
     match error {
@@ -57,12 +42,7 @@ pub(crate) struct Lock<'a> {
     name: String,
 }
 
-impl<'a> Lock<'a> {
-    #[allow(dead_code, reason = "hidden tests may use it")]
-    pub(crate) fn new(clerk: &'a Recorded<'a>, name: &str) -> Self {
-        Lock { lock: kvsrv1::lock::Lock::new(clerk, name), name: name.to_owned() }
-    }
-
+impl Lock<'_> {
     pub(crate) fn acquire(&self) {
         trace_call(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
     }

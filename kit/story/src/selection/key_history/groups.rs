@@ -47,14 +47,6 @@ impl<'a> Groups<'a> {
         })
     }
 
-    /// Returns the name of the consensus layer, if a service runs above it.
-    pub(crate) fn consensus_service(&self) -> Option<&'a str> {
-        let calls = self.run.steps.all.iter().filter_map(|step| step.call.as_ref());
-        let mut services =
-            calls.map(|call| &*call.service).filter(|_| self.layers.has_calls(false));
-        services.find(|it| self.layers.is_consensus(it) == Some(true))
-    }
-
     /// Returns whether a different server had become the group's leader before a call's reply.
     pub(super) fn is_answered_by_deposed(&self, index: usize) -> bool {
         let own = &self.run[index];

@@ -1,8 +1,7 @@
-//! Rewrites libtest's arguments to run requested tests that it would skip: the successor of a
-//! replaced test, and tests of other course years, which a workspace marks `#[ignore]`.
+//! Rewrites libtest's arguments to run requested tests of other course years, which a workspace
+//! marks `#[ignore]`.
 
-use record::name::{last_word, leaf};
-use record::replaced;
+use record::name::last_word;
 
 use super::{filters, is_part_tag, list_tests};
 use crate::run::options::workspace_file;
@@ -11,36 +10,16 @@ use crate::run::options::workspace_file;
 const OTHER_YEAR_TAG: &str = "OTHER";
 
 /// Returns the libtest arguments that run all requested tests of a binary.
-pub(super) fn rewrite(binary: &str, arguments: &[String]) -> Vec<String> {
-    if has_option(arguments, "--list") || has_option(arguments, "--bench") {
+pub(super) fn rewrite(arguments: &[String]) -> Vec<String> {
+    let decided = ["--list", "--bench", "--ignored", "--include-ignored"];
+    if decided.iter().any(|option| has_option(arguments, option)) {
         return arguments.to_vec();
     }
-    let mut rewritten = redirect_replaced_tests(binary, arguments);
-    if !has_option(arguments, "--ignored") && !has_option(arguments, "--include-ignored") {
-        rewritten.splice(..0, options_for_other_years(arguments));
-    }
-    rewritten
+    [&options_for_other_years(arguments), arguments].concat()
 }
 
 fn has_option(arguments: &[String], option: &str) -> bool {
     arguments.iter().any(|argument| argument == option)
-}
-
-/// Replaces each filter that selects only a replaced test.
-fn redirect_replaced_tests(binary: &str, arguments: &[String]) -> Vec<String> {
-    let mut changed = arguments.to_vec();
-    for (index, filter) in filters(arguments) {
-        for (old, new) in replaced::tests(binary) {
-            if old.contains(filter)
-                && list_tests(&[filter]).is_empty()
-                && !list_tests(&[new]).is_empty()
-            {
-                printing::error_line!("{binary}: {new} has replaced {}", leaf(old));
-                changed[index] = new.to_owned();
-            }
-        }
-    }
-    changed
 }
 
 /// Returns the options that run the tests of each filter that selects only tests of other years.

@@ -98,17 +98,9 @@ impl<C> Parties<C> {
         Parties { clients, make_clerk, roles }
     }
 
-    /// Implements [`Lab::painter`]. `offer_operations` adds the actions of an idle client.
+    /// Implements [`Lab::painter`], and draws the Raft of each server that shows it.
+    /// `offer_operations` adds the actions of an idle client.
     pub fn painter(
-        &self,
-        offer_operations: impl Fn(&mut Party) + Send + Sync + 'static,
-    ) -> Painter<Box<dyn Node>> {
-        self.painter_with_raft(|_| None, offer_operations)
-    }
-
-    /// Like [`painter`](Self::painter), but also draws the Raft of each server that shows it.
-    #[doc(hidden)]
-    pub fn painter_with_raft(
         &self,
         read_raft: ReadRaft,
         offer_operations: impl Fn(&mut Party) + Send + Sync + 'static,

@@ -40,7 +40,6 @@ pub trait RandomCalls: Send + Sync + 'static {
 /// Concurrent clients that use the same few keys. Their history is checked after the run.
 #[must_use = "the clients run until `stop` is called"]
 pub struct Mix<C, R: Calls> {
-    clients: Vec<Arc<Client<C, R>>>,
     final_reader: Client<C, R>,
     load: LoadProfile,
     stop: Arc<AtomicBool>,
@@ -62,11 +61,8 @@ where
         };
         let load = LoadProfile::random();
         let (stop, (finished_tx, finished)) = (Arc::<AtomicBool>::default(), channel::unbounded());
-        let mut clients = Vec::new();
         for number in 0..Amount::Clients.up_to(CLIENT_THREADS) {
-            let clerks: Vec<_> =
-                (0..CLERKS_PER_THREAD).map(|_| Arc::new(recorded(number))).collect();
-            clients.extend(clerks.iter().cloned());
+            let clerks: Vec<_> = (0..CLERKS_PER_THREAD).map(|_| recorded(number)).collect();
             let (stopped, finished_tx) = (Arc::clone(&stop), finished_tx.clone());
             harness.cluster().context().spawn(format!("client {number}"), move || {
                 for count in 0.. {
@@ -74,29 +70,14 @@ where
                         break;
                     }
                     let clerk = &clerks[labrt::rng().below(CLERKS_PER_THREAD as u64) as usize];
-                    load.random_call(&**clerk, &load.value_for(number, count));
+                    load.random_call(clerk, &load.value_for(number, count));
                     load.pause();
                 }
                 // The receiver is gone if the test has failed.
                 let _ = finished_tx.send(());
             });
         }
-        Mix { clients, final_reader: recorded(CLIENT_THREADS), load, stop, finished }
-    }
-
-    /// Connects each client to a random subset of the servers, which may be empty.
-    pub fn scatter(&self, servers: usize) {
-        for client in &self.clients {
-            let chosen = |_: &usize| labrt::rng().chance(1, 2);
-            let (reached, lost): (Vec<_>, Vec<_>) = (0..servers).partition(chosen);
-            client.connect(reached);
-            client.disconnect(lost);
-        }
-    }
-
-    /// Lets each client reach all servers.
-    pub fn gather(&self, servers: usize) {
-        self.clients.iter().for_each(|client| client.connect(0..servers));
+        Mix { final_reader: recorded(CLIENT_THREADS), load, stop, finished }
     }
 
     /// Stops the clients, and reads all keys. The servers must be healthy and connected.

@@ -7,7 +7,7 @@ use super::harness::Harness;
 use super::history::Calls;
 use super::large_data::Store;
 use super::random_clients::RandomCalls;
-use crate::faults::twins_with;
+use crate::faults::twins;
 use crate::{Amount, Node};
 
 /// The number of keys, which is the largest number of clients in a round.
@@ -30,7 +30,7 @@ where
         for round in 0..ROUNDS {
             let mut numbers = keys.clone();
             let new_client = || self.make_clerk([]);
-            let clients = twins_with(self.cluster(), new_client, |leader, mut client| {
+            let clients = twins(self.cluster(), new_client, |leader, mut client| {
                 let number = numbers.next().expect("there is a key for each client");
                 client.connect([leader]);
                 client.record_as(number);

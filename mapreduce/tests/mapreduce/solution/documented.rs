@@ -1,16 +1,9 @@
-//! Tests that released command lines and hidden tests still work. Add cases, but never change one.
+//! Tests the command lines of MIT's handouts and scripts, and those of our README.
 
 use std::fs;
 use std::process::{Command, Stdio};
-use std::sync::Arc;
-
-use mrapps::{App, Env, Sink, Values};
-use tester::programs::Shared;
-use tester_mapreduce::Plan;
 
 use crate::processes::{Place, Process, SOON, program};
-use crate::simulated_job::{Job, Program, Site};
-use crate::torture::write_inputs;
 
 /// Each line passes the parser, and then ends because a file or folder is missing.
 const LINES: &str = "\
@@ -39,7 +32,7 @@ mrgen --seed 7 --bytes 2k --files 2 texts";
 
 #[test]
 fn the_programs_accept_their_command_lines() {
-    tester::test_in_real_time("Test: the command lines of the releases", |_| {
+    tester::test_in_real_time("Test: the documented command lines", |_| {
         let place = Place::new(1, 1000);
         let run = |line: &'static str| {
             let (name, arguments) = line.split_once(' ').expect("each line has arguments");
@@ -77,43 +70,5 @@ fn an_input_may_have_the_name_of_a_socket() {
         start("mrworker", &["wc"]).end_within(SOON).assert_success("mrworker");
         coordinator.end_within(SOON).assert_success("mrcoordinator");
         assert_eq!(place.output(), ["text 1", "wind 1"]);
-    });
-}
-
-/// An application that remembers the worker of each call of Map.
-#[derive(Default)]
-struct Callers(Shared<Vec<Arc<Program>>>);
-
-impl App for Callers {
-    fn name(&self) -> &str {
-        "callers"
-    }
-
-    fn map(&self, _: &dyn Env, _: &str, _: &str, _: &mut dyn Sink) {
-        let worker = Program::current();
-        self.0.with(|callers| callers.extend(worker));
-    }
-
-    fn reduce(&self, _: &dyn Env, _: &str, _: Values<'_>) -> String {
-        String::new()
-    }
-}
-
-#[test]
-fn a_hidden_test_recognises_a_worker_and_reaches_its_coordinator() {
-    tester::programs::test("Test: the processes of a job in a hidden test", |ctx| {
-        let folder = labrt::outside(tempfile::tempdir).expect("a folder");
-        let app = Arc::new(Callers::default());
-        let inputs = ["a", "b"].map(|prefix| write_inputs(folder.path(), prefix)).concat();
-        let plan = Plan::new(Arc::clone(&app) as _, inputs, 1, 1);
-        Job::check(&mut Job::start(&Site::new(ctx), folder.path(), plan));
-        let callers = app.0.with(std::mem::take);
-        assert!(Arc::ptr_eq(&callers[0], &callers[1]), "the job has only one worker");
-        assert!(Program::has_ended(&callers[0]));
-        let (other, _) = Program::new(&callers[0].machine, callers[0].who);
-        assert!(Arc::ptr_eq(&other.machine, &callers[0].machine));
-        Program::crash(&other, "at the end of the test");
-        let coordinator = callers[0].machine.coordinator.get().expect("`make` has returned");
-        assert!(mapreduce::Coordinator::done(&coordinator));
     });
 }
