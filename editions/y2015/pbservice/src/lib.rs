@@ -43,6 +43,11 @@
 //! then does the backup confirm the view to the view service. So the view service never
 //! makes a server without data the primary.
 //!
+//! A backup that restarts before it has confirmed the view begins no new view. So the
+//! primary sends a heartbeat once per ping interval, and sends all data again if the backup
+//! rejects it. Each transfer names the backup's *incarnation*, a random number from its
+//! start. A restarted backup thus rejects a late copy of an earlier transfer.
+//!
 //! # Invariants
 //!
 //! * **One primary.** In each view, at most one server executes requests: the primary,

@@ -69,7 +69,13 @@ pub struct UpdateArgs {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Update {
     /// The backup replaces all its data.
-    Everything(Database),
+    Everything {
+        /// The backup's [incarnation](PbServerService::incarnation). After a restart, a late
+        /// copy of this message would bring data that lacks the later writes.
+        incarnation: u64,
+        /// The data.
+        data: Database,
+    },
     /// The backup executes the next write, if there is one. A get sends an update without
     /// a write. The backup then only confirms that it is still the sender's backup.
     Next {
@@ -88,6 +94,8 @@ labrpc::service! {
         /// Executes a write, unless it has been executed before. Returns the old value if
         /// the write is a [`PutHash`](WriteKind::PutHash), otherwise an empty string.
         fn write(WriteArgs) -> Result<String, PbError>;
+        /// Returns the random number that the receiver has chosen at its start.
+        fn incarnation(()) -> u64;
         /// Updates the backup. Returns whether the receiver is the sender's backup, and
         /// has all data of the sender now.
         fn update(UpdateArgs) -> bool;

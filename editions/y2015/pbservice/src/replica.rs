@@ -12,6 +12,8 @@ use crate::messages::{PbError, Update, UpdateArgs, WriteArgs};
 #[derive(Debug, Default)]
 pub(crate) struct Replica {
     me: String,
+    /// A random number, which is different after a restart.
+    pub(crate) incarnation: u64,
     /// The newest view that the server knows.
     view: View,
     /// The number of the last view whose data the server has. Every server has the data
@@ -34,7 +36,7 @@ pub(crate) struct BackupUpdate {
 impl Replica {
     /// Creates the state of a server that has just started.
     pub(crate) fn new(me: &str) -> Self {
-        Replica { me: me.to_owned(), ..Replica::default() }
+        Replica { me: me.to_owned(), incarnation: rand::random(), ..Replica::default() }
     }
 
     /// The number for the next ping: that of the current view if the server has its data.
@@ -99,11 +101,10 @@ impl Replica {
         Ok((reply, self.update(version, is_new.then_some(write))))
     }
 
-    /// Returns all data for the backup, if this server is the primary and its backup needs
-    /// the data.
-    pub(crate) fn missing(&self) -> Option<BackupUpdate> {
-        let is_due = self.check_primary().is_ok() && !self.is_backup_current;
-        if is_due { self.update(self.data.version(), None) } else { None }
+    /// Returns an update without a write, if this server is a primary with a backup.
+    pub(crate) fn heartbeat(&self) -> Option<BackupUpdate> {
+        self.check_primary().ok()?;
+        self.update(self.data.version(), None)
     }
 
     /// Returns the update that makes the backup equal to this server, if there is a
@@ -114,7 +115,8 @@ impl Replica {
         }
         let update = match self.is_backup_current {
             true => Update::Next { version, write },
-            false => Update::Everything(self.data.clone()),
+            // The server asks the backup for its incarnation, because that is an RPC.
+            false => Update::Everything { incarnation: 0, data: self.data.clone() },
         };
         let args = UpdateArgs { viewnum: self.view.viewnum, update };
         Some(BackupUpdate { backup: self.view.backup.clone(), args })
@@ -141,7 +143,8 @@ impl Replica {
         }
         let has_data = self.data_of == viewnum;
         match update {
-            Update::Everything(data) => {
+            Update::Everything { incarnation, .. } if incarnation != self.incarnation => false,
+            Update::Everything { data, .. } => {
                 if !has_data || data.version() > self.data.version() {
                     self.data = data;
                     self.data_of = viewnum;

@@ -1,5 +1,5 @@
-//! Checks that the torture tests allow a server to confirm its view late. In the gap of rule 5, a
-//! backup gets the data, and restarts before it confirms. A primary confirms late if its transfer is
+//! Checks that the torture tests allow a server to confirm its view late. A backup may get
+//! the data, and restart before it confirms. A primary confirms late if its transfer is
 //! slow. Both are rare with our servers, so these tests cause them.
 
 use std::sync::Arc;
@@ -54,14 +54,12 @@ fn restart_in_transfer_allows_a_restart_without_a_new_view() {
 }
 
 #[test]
-fn a_round_of_faults_ends_with_a_write_only_after_a_restart() {
+fn a_round_of_faults_waits_for_a_backup_that_has_restarted() {
     tester::test("Test: two quick restarts of an idle backup", |ctx| {
         let h = Harness::with_primary(ctx, late_servers(), 2);
         let writer = h.client();
         writer.put("old", "first");
-        recover_after(&h, &writer, || ());
-        writer.check("k", "");
-        recover_after(&h, &writer, || {
+        recover_after(&h, || {
             h.servers().restart(1);
             sleep(CONFIRMATION_DELAY / 2);
             h.servers().restart(1);
@@ -83,7 +81,7 @@ fn a_round_of_faults_ends_only_after_its_delayed_calls() {
         let [first, second] = [5000, 9000].map(|end| Kind::Bursts.of(backup).up_to(ms(end)));
         faults.set([first, second, Kind::LostRequests.of(backup)]);
         h.servers().restart(1);
-        recover_after(&h, &writer, || {
+        recover_after(&h, || {
             sleep(ms(500));
             faults.calm();
         });
