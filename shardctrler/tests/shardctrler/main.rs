@@ -27,7 +27,6 @@ mod model;
 mod multi;
 #[cfg(feature = "fixtures")]
 mod refusals;
-#[cfg(feature = "fixtures")]
 mod stale;
 mod sweeps;
 mod walk;
