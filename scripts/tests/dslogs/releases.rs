@@ -94,6 +94,7 @@ fn a_finding_round_trips() {
         "95548709/values",
         "3b2d0141/involved",
         "9c8ef891/field",
+        "ac362291",
     ] {
         let stored = read(bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
@@ -113,6 +114,8 @@ fn a_trace_summary_round_trips() {
         ("3b2d0141/omitted", true),
         ("9c8ef891/field", false),
         ("9c8ef891/no-rpcs", true),
+        ("ac362291/cost", true),
+        ("ac362291/blocked", true),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();

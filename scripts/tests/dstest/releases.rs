@@ -37,6 +37,7 @@ fn reports_of_earlier_releases_are_read() {
         include_str!("../releases/95548709/report.jsonl"),
         include_str!("../releases/3b2d0141/report.jsonl"),
         include_str!("../releases/9c8ef891/report.jsonl"),
+        include_str!("../releases/ac362291/report.jsonl"),
     ];
     for line in reports.into_iter().flat_map(|report| report.split_inclusive('\n')) {
         let stored: Value = serde_json::from_str(line).unwrap();
