@@ -4,12 +4,10 @@
 //! |---|---|
 //! | `manifest_gen`, `lints` | the `Cargo.toml` files |
 //! | `settings` | the build profile, Cargo's aliases, the labs' dependencies, the editor's settings |
-//! | `facades`, `debug_lines` | labstd and the facades of other crates, and their features |
+//! | `facades` | labstd and the facades of other crates, and their features |
 //! | `cluster_stores` | the binaries behind `lab cluster` |
 
 pub(crate) mod cluster_stores;
-#[doc(hidden)]
-pub mod debug_lines;
 pub mod facades;
 pub(crate) mod lints;
 pub(crate) mod manifest_gen;

@@ -70,15 +70,12 @@ mod catalog;
 mod files;
 mod options;
 mod text;
-#[doc(hidden)]
 pub mod update;
 mod workspace;
 
 use std::fs;
 use std::process::ExitCode;
 
-#[doc(hidden)]
-pub use cargo::debug_lines;
 pub use cargo::facades;
 pub use catalog::{course, edition, sources};
 pub use files::{checkout, failed, git, kit, links, manifest, originals, sync};
@@ -117,7 +114,6 @@ fn run(options: &Options) -> Result<(), String> {
         let request = update::from_kit::Request {
             labs: &options.lab,
             with_solution: &options.with_solution,
-            debug_lines: options.debug_lines,
             walkthroughs: options.walkthroughs,
         };
         return printing::to_stdout(update::from_kit::run(&kit, path, &request)?);

@@ -17,7 +17,6 @@ pub(crate) struct Options {
     pub(crate) update: bool,
     /// With `--from`, the update comes from a class, and not from the kit.
     pub(crate) from_class: Option<Request>,
-    pub(crate) debug_lines: bool,
     /// Whether the handbook gets its walkthroughs, if the user has chosen.
     pub(crate) walkthroughs: Option<bool>,
 }
@@ -40,7 +39,6 @@ impl Options {
                 take,
                 force: found.get_flag("force"),
             }),
-            debug_lines: found.get_flag("debug-lines"),
             walkthroughs: has_chosen.then(|| found.get_flag("walkthroughs")),
         }
     }
@@ -96,10 +94,6 @@ fn command() -> Command {
             "With --from, accept a repository that never had your version, and let --take \
              replace your code with a skeleton",
         ),
-        switch("debug-lines").requires("update").help(
-            "With --update, let `println!` and `log` leave a run unchanged, as in a new \
-             workspace. Some older code then no longer compiles: see docs/upgrading.md",
-        ),
         switch("list").conflicts_with_all(["DIR", "lab", "with-solution", "update"]).help(
             "Write no workspace, but list the tests of all years, or of --year. A line has the \
              year, the package, the part, the test, its points, and its name in this repository",
@@ -108,8 +102,8 @@ fn command() -> Command {
 }
 
 /// The options that need the kit.
-const KIT_OPTIONS: [&str; 7] =
-    ["year", "lab", "with-solution", "walkthroughs", "no-walkthroughs", "debug-lines", "list"];
+const KIT_OPTIONS: [&str; 6] =
+    ["year", "lab", "with-solution", "walkthroughs", "no-walkthroughs", "list"];
 
 const ABOUT: &str = "\
 Writes a workspace in which students solve the labs. It has skeletons instead of solutions, and \

@@ -18,6 +18,7 @@
 //! The source files of a lab use each other, so old and new ones must not be mixed. For example, a
 //! new `server.rs` may name a field that the student has renamed in `common.rs`. So if the student
 //! has begun a lab, all its source files stay. Otherwise the update replaces them all.
+//! Everything provided becomes today's: an update adapts nothing to older code.
 //!
 //! | other files | contents |
 //! |---|---|
@@ -28,7 +29,6 @@
 //! | `missing_files` | refuses a class's commit that would not build |
 //! | `edited_provided` | finds the edits of provided files that `handout --update` refuses |
 //! | `readme`, `root_manifest`, `own_packages` | merge the README and the top `Cargo.toml` |
-//! | `legacy` | what only the workspaces of older releases need |
 
 mod address;
 mod changes;
@@ -38,7 +38,6 @@ mod edited_provided;
 pub mod from_class;
 pub(crate) mod from_kit;
 mod history;
-mod legacy;
 mod missing_files;
 mod own_packages;
 mod plan;

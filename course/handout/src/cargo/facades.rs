@@ -1,15 +1,13 @@
 //! Configures a workspace's facades: the drop-in replacements for std (labstd), parking_lot,
 //! crossbeam-channel, rand and lazy_static that let ordinary Rust run in the simulator.
 
-use std::fs;
 use std::path::Path;
 
-use toml_edit::{Array, DocumentMut, Item as TomlItem, Table, value};
+use toml_edit::{Array, DocumentMut, InlineTable, Item as TomlItem, Table, value};
 
-use crate::cargo::debug_lines::{LOG_CRATE, PRINT_FEATURE};
 use crate::files::item::Item;
 use crate::files::manifest;
-use crate::files::originals::{ROOT_MANIFEST, ROOT_MANIFEST_ORIGINAL};
+use crate::files::originals::ROOT_MANIFEST;
 
 /// The folder of labstd in a workspace.
 pub(crate) const LABSTD_DIR: &str = "kit/labstd";
@@ -18,11 +16,12 @@ pub(crate) const LABSTD_DIR: &str = "kit/labstd";
 pub(crate) const REQUIRED_FACADES: [&str; 4] =
     ["crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
-/// The labstd feature that makes atomic operations preemption points.
-const ATOMICS_FEATURE: &str = "atomics";
+/// The key of the dependency, and the subfolder of its facade.
+pub(crate) const LOG_CRATE: &str = "log";
 
-/// The line that replaces std with labstd in a crate.
-const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
+/// With these features, atomic operations are preemption points, and `println!` leaves a run
+/// unchanged.
+const LABSTD_FEATURES: [&str; 2] = ["atomics", "print"];
 
 /// Returns the names of all crates that have a facade.
 pub(crate) fn crate_names() -> impl Iterator<Item = &'static str> {
@@ -31,11 +30,6 @@ pub(crate) fn crate_names() -> impl Iterator<Item = &'static str> {
 
 pub(crate) fn is_facade(key: &str) -> bool {
     key == "labstd" || REQUIRED_FACADES.iter().any(|name| manifest::is_same_name(name, key))
-}
-
-/// Returns whether a crate root imports labstd as `std`.
-pub fn has_line(root: &str) -> bool {
-    root.contains("labstd as std")
 }
 
 /// Links the tester into the unit tests of the lab with this `lib.rs`.
@@ -73,7 +67,7 @@ pub(crate) fn incompatibility(
     Ok((!fits).then(|| format!("a version other than {ours}")))
 }
 
-pub(crate) fn has_feature(kit: &Path, name: &str, feature: &str) -> Result<bool, String> {
+fn has_feature(kit: &Path, name: &str, feature: &str) -> Result<bool, String> {
     let facade = manifest::read(&kit.join(LABSTD_DIR).join(name).join("Cargo.toml"))?;
     Ok(facade.get("features").and_then(|all| all.get(feature)).is_some())
 }
@@ -100,52 +94,27 @@ pub(crate) fn add_hyphen_aliases(dependencies: &mut Table) {
 /// Enables labstd's features in a workspace's dependencies.
 pub(crate) fn add_features(dependencies: &mut Table) {
     if let Some(labstd) = dependencies.get_mut("labstd").and_then(TomlItem::as_table_like_mut) {
-        labstd.insert("features", value(Array::from_iter([ATOMICS_FEATURE, PRINT_FEATURE])));
+        labstd.insert("features", value(Array::from_iter(LABSTD_FEATURES)));
         labstd.fmt();
     }
 }
 
-/// Returns whether a workspace was handed out with the simulated atomics.
-pub(crate) fn has_atomics(workspace: &Path) -> bool {
-    has_labstd_feature(workspace, ATOMICS_FEATURE)
+/// Redirects an instructor's `log` dependency to the facade, if its version and features allow it.
+pub(crate) fn prefer_log_facade(kit: &Path, source: &mut TomlItem) -> Result<(), String> {
+    if incompatibility(kit, LOG_CRATE, source)?.is_none() {
+        let mut line = InlineTable::from_iter([("workspace", true)]);
+        line.extend(source.get("features").and_then(TomlItem::as_value).map(|it| ("features", it)));
+        *source = value(line);
+    }
+    Ok(())
 }
 
-pub(crate) fn has_labstd_feature(workspace: &Path, feature: &str) -> bool {
-    let features = dependency_setting(workspace, "labstd", "features");
-    features.as_array().into_iter().flatten().any(|it| it.as_str() == Some(feature))
-}
-
-/// Returns a dependency's setting from the workspace's root manifest, or an empty item.
-pub(crate) fn dependency_setting(workspace: &Path, dependency: &str, key: &str) -> TomlItem {
-    let file = manifest::read(&workspace.join("Cargo.toml")).unwrap_or_default();
-    let keys = ["workspace", "dependencies", dependency, key];
-    keys.iter().try_fold(file.as_item(), |table, key| table.get(key)).cloned().unwrap_or_default()
-}
-
-/// Makes a handout use std's own atomics, which older code may pass to other crates.
-pub fn remove_atomics(items: &mut [Item]) -> Result<(), String> {
-    remove_feature(items, ATOMICS_FEATURE)
-}
-
-/// Disables a labstd feature in a handout.
-pub(crate) fn remove_feature(items: &mut [Item], feature: &str) -> Result<(), String> {
-    edit_dependencies(items, |all| {
-        if let Some(features) = all["labstd"].get_mut("features").and_then(TomlItem::as_array_mut) {
-            features.retain(|it| it.as_str() != Some(feature));
-            features.fmt();
-        }
-    })
-}
-
-/// Edits the dependencies in a handout's root manifest, and in its copy among the originals.
-pub(crate) fn edit_dependencies(
-    items: &mut [Item],
-    edit: impl Fn(&mut TomlItem),
-) -> Result<(), String> {
-    let paths = [ROOT_MANIFEST, ROOT_MANIFEST_ORIGINAL].map(Path::new);
-    for item in items.iter_mut().filter(|item| paths.contains(&&*item.path)) {
+/// Makes `log.workspace = true` mean the real crate in a handout.
+pub(crate) fn use_real_log(items: &mut [Item]) -> Result<(), String> {
+    for item in items.iter_mut().filter(|item| item.path == Path::new(ROOT_MANIFEST)) {
         let mut file = manifest::parse(&item.path, &String::from_utf8_lossy(&item.contents))?;
-        edit(&mut file["workspace"]["dependencies"]);
+        let dependencies = &mut file["workspace"]["dependencies"];
+        dependencies[LOG_CRATE] = dependencies["real-log"].clone();
         item.contents = file.to_string().into_bytes();
     }
     Ok(())
@@ -173,20 +142,4 @@ pub fn bypassed(workspace: &Path, lab: &str) -> Vec<String> {
         ))
     };
     manifest::dependencies(&file).filter_map(message).collect()
-}
-
-/// Explains how to import labstd in these labs. Returns an empty string if they all import it.
-pub(crate) fn migration_hint(workspace: &Path, labs: impl Iterator<Item = String>) -> String {
-    let lacks_line =
-        |root: &String| fs::read_to_string(workspace.join(root)).is_ok_and(|text| !has_line(&text));
-    let roots: Vec<_> = labs.map(|lab| format!("{lab}/src/lib.rs")).filter(lacks_line).collect();
-    if roots.is_empty() {
-        return String::new();
-    }
-    format!(
-        "The threads, locks, channels and clocks of std now run in the simulator. The labs that \
-         you have begun\nkeep all their source files, and code that names labrt works as before. \
-         To use std there, add\n\n    {LABSTD_IMPORT}\n\nabove the first `mod` in {}.\n",
-        roots.join(", ")
-    )
 }

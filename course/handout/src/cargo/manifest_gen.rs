@@ -2,7 +2,7 @@
 
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, value};
 
-use crate::cargo::debug_lines::LOG_CRATE;
+use crate::cargo::facades::LOG_CRATE;
 use crate::cargo::{facades, settings};
 use crate::files::manifest::{inherited_dependency, remove_key};
 

@@ -178,9 +178,8 @@ pub(crate) fn remove_tempfile(items: &mut [Item]) {
 
 const RAFT_MANIFEST: &str = "raft/Cargo.toml";
 
-/// Returns whether Raft's tests depend on porcupine or the tester's `services` feature. Older
-/// workspaces have both, and the student's own tests may use them.
-pub(crate) fn has_service_test_deps(folder: &Path) -> bool {
+/// Returns whether Raft's tests depend on porcupine or the tester's `services` feature.
+fn has_service_test_deps(folder: &Path) -> bool {
     let Ok(raft) = manifest::read(&folder.join(RAFT_MANIFEST)) else { return false };
     manifest::dependencies(&raft).any(|(name, source)| {
         let has_default = source.get("default-features").and_then(TomlItem::as_bool) != Some(false);

@@ -124,25 +124,6 @@ pub(crate) fn has_hash(folder: &Path, text: &[u8], hash: &str) -> Result<bool, S
     Ok(found.trim_ascii() == hash.as_bytes())
 }
 
-/// Returns the file hashes of the root commit, if [`create`] made it with this message.
-pub(crate) fn first_commit_files(folder: &Path, message: &str) -> Vec<(PathBuf, String)> {
-    let text = |arguments: &[&str]| {
-        String::from_utf8_lossy(&run(folder, arguments, "").unwrap_or_default()).into_owned()
-    };
-    let (first, end) = (
-        text(&["log", "--max-parents=0", "--format=%H %ce %s"]),
-        format!(" {AUTHOR_EMAIL} {message}"),
-    );
-    let Some(commit) = first.lines().find_map(|line| line.strip_suffix(&end)) else {
-        return Vec::new();
-    };
-    let file = |line: &str| {
-        let (about, path) = line.split_once('\t')?;
-        Some((path.into(), about.rsplit(' ').next()?.to_owned()))
-    };
-    text(&["ls-tree", "-r", commit]).lines().filter_map(file).collect()
-}
-
 /// Runs Git as if the folder were a new repository, but changes nothing there. The repository uses
 /// the algorithm of `sample_hash`, or else SHA-1.
 pub(crate) fn run_in_temp_repo(

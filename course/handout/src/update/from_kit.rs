@@ -7,7 +7,7 @@ use super::changes::{self, Change};
 use super::comparison::Comparison;
 use super::plan::{Note, Plan, Planner};
 use super::source::Source;
-use super::{legacy, list, own_packages, policy};
+use super::{list, own_packages, policy};
 use crate::cargo::facades;
 use crate::catalog::lab_selection::Handout;
 use crate::files::checkout;
@@ -16,21 +16,28 @@ use crate::text::walkthroughs;
 use crate::workspace::contents::LOCK;
 use crate::workspace::record::Record;
 
+/// A workspace has `scripts/lab update` if it has this file.
+const UPDATE_COMMAND_SOURCE: &str = "scripts/src/lab/update.rs";
+
+/// The handbook of a workspace without that command describes a `git pull`.
+const PULL_WARNING: &str = "\
+If a class uses this workspace, its students must not update with `git pull`.
+Send them the message under \"Workspaces from older releases\" on that page.
+";
+
 /// What the user asks for.
 pub(crate) struct Request<'a> {
     /// The labs to add.
     pub(crate) labs: &'a [String],
     /// The labs that are to get their solutions.
     pub(crate) with_solution: &'a [String],
-    pub(crate) debug_lines: bool,
     /// Whether the handbook gets its walkthroughs, if the user has chosen.
     pub(crate) walkthroughs: Option<bool>,
 }
 
 /// Updates the workspace in a folder, and returns the text for the user.
 pub(crate) fn run(kit: &Path, folder: &Path, request: &Request<'_>) -> Result<String, String> {
-    let mut record = Record::read(folder)?;
-    legacy::labstd::recover_skeletons(&mut record, folder)?;
+    let record = Record::read(folder)?;
     let handout = extended_handout(record.handout()?, request)?;
     let (mut items, mut text) = handout.student_items(kit)?;
     let has_walkthroughs = request.walkthroughs.unwrap_or(record.has_walkthroughs);
@@ -40,28 +47,24 @@ pub(crate) fn run(kit: &Path, folder: &Path, request: &Request<'_>) -> Result<St
             text += "warning: the workspace's earlier commits still have the walkthroughs\n";
         }
     }
-    let feature_notes =
-        legacy::features::adapt(kit, folder, &record, &mut items, request.debug_lines)?;
-    legacy::harness_compat::keep_old_signature(folder, &mut items);
     let mut source = Source::of_kit(&handout, &items, &record)?;
     source.record.has_walkthroughs = has_walkthroughs;
 
     let comparison = &Comparison::new(folder, &record, &source)?;
     let taken = &requested_labs(comparison)?;
-    let kept = &comparison.begun_labs() | &legacy::labstd::old_solutions(&record, &source);
-    let kept = &(&kept - taken);
+    let kept = &(&comparison.begun_labs() - taken);
     let mut plan = Planner { comparison, policy: &policy::FROM_KIT, kept, taken }.plan()?;
     let own_packages = own_packages::find(folder, &own_packages::given(&record, &items));
     if !own_packages.is_empty() {
         // The kit's lock file lacks these packages. Cargo adds the kit's new crates to the user's.
         plan.changes.retain(|change| change.path != Path::new(LOCK) || change.old.is_none());
     }
-    plan.changes.extend(record_change(comparison, &plan, kept)?);
+    plan.changes.extend(record_change(comparison, &plan)?);
     comparison.remember_taken(taken)?;
     let summary = changes::save_and_apply(folder, &mut plan.changes)?;
 
     text += &describe(comparison, &plan, summary, &own_packages);
-    Ok(text + &feature_notes + &legacy::notes::format(folder, &record, &items))
+    Ok(text + &next_steps(comparison))
 }
 
 /// Returns the handout with the labs and the solutions that the user adds.
@@ -93,14 +96,9 @@ fn requested_labs(comparison: &Comparison<'_>) -> Result<BTreeSet<String>, Strin
 
 /// Returns the change of `.handout.json`, if there is one. A student's file that does not get the
 /// latest version keeps its hash, so that the next update knows whether it is edited.
-fn record_change(
-    comparison: &Comparison<'_>,
-    plan: &Plan,
-    kept: &BTreeSet<String>,
-) -> Result<Option<Change>, String> {
+fn record_change(comparison: &Comparison<'_>, plan: &Plan) -> Result<Option<Change>, String> {
     let Comparison { workspace, record, source, .. } = comparison;
     let mut new = source.record.clone();
-    new.pre_labstd_labs = legacy::labstd::remaining(record, kept);
     new.skeleton_hashes.clone_from(&record.skeleton_hashes);
     for (path, hash) in &source.record.skeleton_hashes {
         let latest = &source.latest[path];
@@ -187,6 +185,24 @@ fn describe(
         text += &format!(
             "{README} keeps your edits, but lacks some of the new text: see {README_ORIGINAL}\n"
         );
+    }
+    text
+}
+
+/// Says what the user must do after the update.
+fn next_steps(comparison: &Comparison<'_>) -> String {
+    let Comparison { workspace, record, source, .. } = comparison;
+    let mut text = String::new();
+    for problem in record.lab_folders().iter().flat_map(|lab| facades::bypassed(workspace, lab)) {
+        text += &format!("warning: {problem}\n");
+    }
+    // A record does not name its release, but each release changes some provided code.
+    let mut code = record.kit_files().filter(|path| path.extension() == Some("rs".as_ref()));
+    if code.any(|path| record.hash_of(path) != source.record.hash_of(path)) {
+        text += "The workspace was from an older release: see the kit's docs/upgrading.md.\n";
+        if !record.has_kit_file(UPDATE_COMMAND_SOURCE.as_ref()) {
+            text += PULL_WARNING;
+        }
     }
     text
 }

@@ -30,7 +30,7 @@ pub(super) enum OnEdit {
 pub(super) const FROM_KIT: Policy = Policy {
     on_edit: OnEdit::Refuse,
     merges_readme: true,
-    // The kit never removes a dependency from a skeleton.
+    // A skeleton keeps the dependencies that the code of the latest release may use.
     replaces_unedited_manifest: true,
     follows_links: true,
     in_the_way: |path| format!("the kit now needs the path of your file {path}: move the file"),

@@ -7,7 +7,7 @@ use std::{env, fs};
 
 use toml_edit::{Document, Item as TomlItem, Table};
 
-use crate::cargo::{debug_lines, facades};
+use crate::cargo::facades;
 use crate::catalog::course::Lab;
 use crate::files::{checkout, failed, manifest};
 
@@ -48,8 +48,8 @@ pub(crate) fn allowed_crates(kit: &Path) -> Result<Table, String> {
     }
     // Every lab has the facades under these names.
     crates.retain(|key, _| !facades::is_facade(key));
-    if let Some(source) = crates.get_mut(debug_lines::LOG_CRATE) {
-        debug_lines::prefer_facade(kit, source)?;
+    if let Some(source) = crates.get_mut(facades::LOG_CRATE) {
+        facades::prefer_log_facade(kit, source)?;
     }
     Ok(crates)
 }

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use toml_edit::Table;
 
 use crate::cargo::manifest_gen::MR_TESTER;
-use crate::cargo::{cluster_stores, debug_lines, facades, lints, manifest_gen, settings};
+use crate::cargo::{cluster_stores, facades, lints, manifest_gen, settings};
 use crate::catalog::course::{FOLDERS_OF_YEARS, Lab, includes_year};
 pub use crate::catalog::lab_selection::Handout;
 use crate::catalog::sources;
@@ -191,14 +191,12 @@ impl Handout {
         lints::silence_kit_warnings(&mut items)?;
         settings::remove_tempfile(&mut items);
         settings::disable_bin_tests(&mut items)?;
-        settings::add_allowed_crates(&mut items, &class::allowed_crates(kit)?)?;
-        // An instructor's `log` dependency may require the real crate.
-        let mut needs_real_log = false;
-        for item in items.iter().filter(|item| item.is_students) {
-            needs_real_log |= debug_lines::needs_real_log(kit, &item.path, &item.contents)?;
-        }
-        if needs_real_log {
-            debug_lines::use_real_log(&mut items)?;
+        let crates = class::allowed_crates(kit)?;
+        settings::add_allowed_crates(&mut items, &crates)?;
+        if let Some(source) = crates.get(facades::LOG_CRATE)
+            && facades::incompatibility(kit, facades::LOG_CRATE, source)?.is_some()
+        {
+            facades::use_real_log(&mut items)?;
         }
         items.extend(originals::pristine_copies(&items));
         Ok(items)

@@ -9,7 +9,7 @@ use crate::cargo::settings;
 use crate::catalog::lab_selection::Handout;
 use crate::files::{failed, git};
 use crate::text::walkthroughs;
-use crate::workspace::record::{self, Record};
+use crate::workspace::record::Record;
 
 /// Creates the folder, which must be outside of the kit, and new or empty.
 pub(crate) fn create_folder(kit: &Path, folder: &Path) -> Result<PathBuf, String> {
@@ -50,14 +50,13 @@ pub(crate) fn write_workspace(
     if !has_walkthroughs {
         walkthroughs::remove(&mut items)?;
     }
-    settings::remove_service_test_deps(kit, &mut items)?;
     items.iter().try_for_each(|item| item.write(folder))?;
     settings::editor_settings(kit)?.write(folder)?;
     prune_lockfile(folder);
     let mut record = Record::new(handout, &items, folder)?;
     record.has_walkthroughs = has_walkthroughs;
     record.write(folder)?;
-    git::create(folder, record::FIRST_COMMIT_MESSAGE).map(|()| note)
+    git::create(folder, "Start of the labs").map(|()| note)
 }
 
 /// Removes the packages of the kit that are not in the workspace from `Cargo.lock`, so

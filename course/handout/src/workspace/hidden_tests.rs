@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::cargo::{lints, settings};
 use crate::catalog::course::Lab;
 use crate::files::{checkout, failed, git, links};
 use crate::workspace::class::{HIDDEN, HIDDEN_MODULE};
@@ -15,7 +16,8 @@ impl Handout {
         let (mut files, untracked) = (git::files(kit)?, git::untracked_files(kit)?);
         files.retain(|file| !untracked.contains(file));
         let mut items = self.generate(kit, &files)?;
-        crate::cargo::lints::allow_unused_dependencies(&mut items)?;
+        lints::allow_unused_dependencies(&mut items)?;
+        settings::remove_service_test_deps(kit, &mut items)?;
         let mut left_out = Vec::new();
         for source in &untracked {
             let Some(path) = self.map_path(kit, source)? else { continue };

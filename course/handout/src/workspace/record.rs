@@ -17,8 +17,6 @@ use crate::files::{checkout, git, links};
 /// The name of the file.
 pub const NAME: &str = ".handout.json";
 
-pub(crate) const FIRST_COMMIT_MESSAGE: &str = "Start of the labs";
-
 /// The latest version of the file format.
 const FORMAT_VERSION: u32 = 1;
 
@@ -29,8 +27,6 @@ pub struct Record {
     labs: Vec<String>,
     solved_labs: Vec<String>,
     pub(crate) has_walkthroughs: bool,
-    /// The labs whose source files are from a release without labstd.
-    pub(crate) pre_labstd_labs: Vec<String>,
     kit_hashes: BTreeMap<PathBuf, String>,
     /// The original hashes of the student's files.
     pub(crate) skeleton_hashes: BTreeMap<PathBuf, String>,
@@ -59,7 +55,6 @@ impl Record {
             labs: handout.labs.iter().map(|lab| lab.package.to_owned()).collect(),
             solved_labs: handout.solved.iter().map(|&package| package.to_owned()).collect(),
             has_walkthroughs: true,
-            pre_labstd_labs: Vec::new(),
             kit_hashes: hash(false)?,
             skeleton_hashes: hash(true)?,
         })
@@ -97,9 +92,6 @@ impl Record {
                 has_walkthroughs: parse_field::<Option<_>>(&fields, "walkthroughs")
                     .map_err(damaged)?
                     .unwrap_or(true),
-                pre_labstd_labs: parse_field::<Option<_>>(&fields, "before_labstd")
-                    .and_then(|labs| labs.map_or_else(|| parse_field(&fields, "labs"), Ok))
-                    .map_err(damaged)?,
                 kit_hashes: parse_field(&fields, "kit").map_err(damaged)?,
                 skeleton_hashes: parse_field::<Option<_>>(&fields, "skeletons")
                     .map_err(damaged)?
@@ -137,7 +129,7 @@ impl Record {
     }
 
     /// Returns a lab's name in this year, such as `shardmaster` for `shardctrler` in 2020.
-    pub(crate) fn folder_of(&self, package: &str) -> String {
+    fn folder_of(&self, package: &str) -> String {
         let edition = Edition::until(self.year);
         edition.lab_in(package).map_or(package.to_owned(), |lab| edition.package(lab))
     }
@@ -188,7 +180,6 @@ impl Serialize for Record {
         fields.serialize_entry("labs", &self.labs)?;
         fields.serialize_entry("with_solution", &self.solved_labs)?;
         fields.serialize_entry("walkthroughs", &self.has_walkthroughs)?;
-        fields.serialize_entry("before_labstd", &self.pre_labstd_labs)?;
         fields.serialize_entry("kit", &self.kit_hashes)?;
         fields.serialize_entry("skeletons", &self.skeleton_hashes)?;
         fields.end()

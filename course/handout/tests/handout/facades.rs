@@ -14,8 +14,6 @@ const FACADES: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parki
 
 const OLD_TEXT: &str = "an older text\n";
 
-const LABSTD_IMPORT: &str = "#[macro_use] extern crate labstd as std;";
-
 fn cargo(workspace: &Workspace, arguments: &str) -> String {
     let mut cargo = Command::new("cargo");
     cargo.args(arguments.split(' ')).arg("--offline").current_dir(workspace.root());
@@ -31,12 +29,8 @@ fn without_facades(manifest: &str) -> String {
 
 /// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
 fn old_workspace() -> Workspace {
-    downgrade_to_pre_labstd(Workspace::new("--lab kvraft"))
-}
-
-fn downgrade_to_pre_labstd(workspace: Workspace) -> Workspace {
+    let workspace = Workspace::new("--lab kvraft");
     let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
-    record.as_object_mut().unwrap().remove("before_labstd");
     record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
     fs::remove_dir_all(workspace.root().join("kit/labstd")).unwrap();
     for name in ["raft/Cargo.toml", "kvraft/Cargo.toml"] {
@@ -97,19 +91,10 @@ fn update_replaces_sources_only_in_unstarted_labs() {
     {
         let workspace = old_workspace();
         workspace.write(edited, "// mine\n");
-        let text = workspace.update("");
+        workspace.update("");
         assert_eq!([workspace.read(edited), workspace.read(unedited)], ["// mine\n", OLD_TEXT]);
         assert_eq!(outdated_files(&workspace, "kvraft"), "");
         assert_eq!(workspace.git("diff --name-only HEAD -- raft/Cargo.toml kit"), "");
-        assert_eq!(text.matches(LABSTD_IMPORT).count(), 1, "{text}");
-        assert!(text.ends_with("above the first `mod` in raft/src/lib.rs.\n"), "{text}");
-
-        assert!(!workspace.update("").contains(LABSTD_IMPORT));
-        // The student's code may depend on the types in the older files.
-        workspace.write("raft/src/lib.rs", LABSTD_IMPORT);
-        let own = workspace.read("raft/src/raft.rs");
-        workspace.update("--lab shardctrler");
-        assert_eq!(workspace.read("raft/src/raft.rs"), own);
     }
 }
 
@@ -130,7 +115,7 @@ fn a_removed_file_or_an_unrecorded_edit_marks_a_lab_as_started() {
 fn an_interrupted_update_does_not_mark_a_lab_as_started() {
     let workspace = old_workspace();
     workspace.git("checkout kvraft/src/server.rs");
-    assert!(!workspace.update("").contains(LABSTD_IMPORT));
+    workspace.update("");
     assert_eq!(outdated_files(&workspace, "kvraft"), "");
 }
 
@@ -173,72 +158,12 @@ fn an_edited_manifest_gets_missing_facades() {
 }
 
 #[test]
-fn an_old_solution_stays_if_it_has_other_files_than_the_new_one() {
-    for has_other_file in [false, true] {
-        let workspace =
-            downgrade_to_pre_labstd(Workspace::new("--lab kvraft --with-solution raft"));
-        if has_other_file {
-            let name = "raft/src/older.rs";
-            workspace.write(name, OLD_TEXT);
-            let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
-            record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
-            workspace.write(".handout.json", &record.to_string());
-        }
-        workspace.update("");
-        assert_eq!(workspace.read("raft/src/lib.rs") == OLD_TEXT, has_other_file);
-    }
-}
-
-#[test]
-fn an_update_switches_nothing_on_unless_it_is_asked() {
-    let workspace = Workspace::new("--lab kvraft --with-solution raft");
-    let switches = || {
-        let tree = cargo(&workspace, "tree --workspace -e features -i labstd");
-        let has_log = cargo(&workspace, "tree -p raft --depth 1").contains("labstd-log");
-        [tree.contains("\"atomics\""), tree.contains("\"print\""), has_log]
-    };
-    assert!(!workspace.update("").contains("--debug-lines"));
-    assert_eq!(switches(), [true; 3]);
+fn an_update_brings_all_features_whatever_the_code_is() {
+    let workspace = Workspace::new("--lab raft");
     make_outdated(&workspace, "Cargo.toml");
-    for _ in 0..2 {
-        let text = workspace.update("");
-        assert_eq!(switches(), [false; 3]);
-        assert!(text.contains("--debug-lines"), "{text}");
-    }
-    for options in ["--debug-lines", ""] {
-        workspace.update(options);
-        assert_eq!(switches(), [false, true, true]);
-    }
-}
-
-#[test]
-fn glob_import_of_std_keeps_the_print_feature_off() {
-    let workspace = Workspace::new("--lab raft");
-    for (code, has_print) in [("use std::{io, *};", false), ("use std::io::*;", true)] {
-        workspace.write("raft/src/mine.rs", code);
-        let text = workspace.update("--debug-lines");
-        assert_eq!(text.contains("because raft/src/mine.rs imports `*`"), !has_print, "{text}");
-        let features = cargo(&workspace, "tree --workspace -e features -i labstd");
-        assert_eq!(features.contains("\"print\""), has_print, "{code}");
-        assert!(features.contains("\"atomics\""));
-    }
-}
-
-#[test]
-fn an_update_keeps_the_real_log_while_a_manifest_needs_it() {
-    let workspace = Workspace::new("--lab raft");
-    let ours = "log.workspace = true";
-    let manifest = workspace.read("raft/Cargo.toml");
-    for (line, more, has_facade) in [
-        ("log = '0.4'", "[target.'cfg(unix)'.dev-dependencies]\nlog.workspace = true", false),
-        ("log = { workspace = true, features = ['max_level_info'] }", "", false),
-        (ours, "[features]\nquiet = ['log/max_level_off']", false),
-        ("log = { workspace = true, features = ['std'] }", "", true),
-    ] {
-        workspace.write("raft/Cargo.toml", &(manifest.replace(ours, line) + more));
-        let text = workspace.update("--debug-lines");
-        assert_eq!(text.contains("raft/Cargo.toml needs the real crate"), !has_facade, "{text}");
-        let tree = cargo(&workspace, "tree -p raft --depth 1 --prefix none");
-        assert_eq!(tree.contains("\nlabstd-log "), has_facade, "{line}: {tree}");
-    }
+    workspace.write("raft/src/lib.rs", "use std::*;");
+    workspace.update("");
+    let features = cargo(&workspace, "tree --workspace -e features -i labstd");
+    assert!(features.contains("\"atomics\"") && features.contains("\"print\""), "{features}");
+    assert!(cargo(&workspace, "tree -p raft --depth 1").contains("labstd-log"));
 }

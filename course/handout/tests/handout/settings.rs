@@ -26,40 +26,15 @@ fn every_lab_may_log_and_print() {
     }
 }
 
-/// The tests of students and instructors may use what the course's tests do not need.
+/// They would make the first build longer.
 #[test]
-fn tests_keep_the_dependencies_of_the_releases() {
-    let workspace = Workspace::new("");
-    for (lab, names) in
-        [("raft", "libc"), ("kvraft", "libc porcupine tester"), ("mapreduce", "libc tester")]
-    {
-        let manifest = workspace.read(&format!("{lab}/Cargo.toml"));
-        for name in names.split(' ') {
-            assert!(manifest.contains(&format!("\n{name}.workspace = true")), "{name}: {manifest}");
-        }
-    }
-}
-
-#[test]
-fn only_legacy_raft_manifests_keep_service_test_deps() {
+fn raft_lacks_the_dependencies_of_the_services_tests() {
     const RAFT_MANIFEST: &str = "raft/Cargo.toml";
     let workspace = Workspace::new("--lab kvraft");
     let fresh = workspace.read(RAFT_MANIFEST);
     assert!(fresh.contains("default-features = false") && !fresh.contains("porcupine"), "{fresh}");
     workspace.update("");
     assert_eq!(workspace.read(RAFT_MANIFEST), fresh);
-
-    // An update may replace an unedited manifest from an earlier release.
-    let older = "[dev-dependencies]\nporcupine.workspace = true\ntester.workspace = true\n";
-    workspace.write(RAFT_MANIFEST, older);
-    let hash = workspace.git(&format!("hash-object {RAFT_MANIFEST}"));
-    let fresh_hash = workspace.git(&format!("rev-parse HEAD:{RAFT_MANIFEST}"));
-    let record = workspace.read(".handout.json").replace(fresh_hash.trim(), hash.trim());
-    workspace.write(".handout.json", &record);
-    workspace.update("");
-    let updated = workspace.read(RAFT_MANIFEST);
-    assert!(updated.starts_with("[package]"), "{updated}");
-    assert!(older.lines().all(|line| updated.contains(line)), "{updated}");
 }
 
 /// Cargo would warn about any other package in every build.
