@@ -24,11 +24,12 @@
 //! |---|---|
 //! | `from_kit` | the command `handout --update` |
 //! | `from_class` | the command `lab update`, which is also `handout --update --from` |
-//! | `address`, `history` | the address of the class's repository, and its files |
-//! | `repository`, `commits` | the student's stashes, branches and settings; reading commits |
+//! | `address`, `login`, `history` | the address of the class's repository, its clone, and its files |
+//! | `repository`, `commits` | the student's stashes, branches and worktrees; reading commits |
 //! | `missing_files` | refuses a class's commit that would not build |
 //! | `edited_provided` | finds the edits of provided files that `handout --update` refuses |
 //! | `readme`, `root_manifest`, `own_packages` | merge the README and the top `Cargo.toml` |
+//! | `retired` | removes the dependencies on packages that the kit no longer has |
 
 mod address;
 mod changes;
@@ -38,12 +39,14 @@ mod edited_provided;
 pub mod from_class;
 pub(crate) mod from_kit;
 mod history;
+mod login;
 mod missing_files;
 mod own_packages;
 mod plan;
 mod policy;
 mod readme;
 mod repository;
+mod retired;
 mod root_manifest;
 mod source;
 

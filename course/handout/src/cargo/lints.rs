@@ -1,12 +1,12 @@
 //! Configures the lints of a workspace, so that students see warnings only about their own labs.
 
+use std::path::Path;
 use std::process::Command;
-use std::{env, fs, io, process};
 
 use toml_edit::{DocumentMut, Table};
 
 use crate::files::item::Item;
-use crate::files::manifest;
+use crate::files::{checkout, git, manifest};
 
 /// The lints of Cargo that would advise removing a dependency that a student may need later.
 const UNUSED_DEPENDENCY_LINTS: [&str; 2] = ["unused_dependencies", "unused_workspace_dependencies"];
@@ -24,7 +24,7 @@ pub(crate) fn silence_kit_warnings(items: &mut [Item]) -> Result<(), String> {
 /// Allows unused dependencies, if the installed Cargo has those lints.
 pub(crate) fn allow_unused_dependencies(items: &mut [Item]) -> Result<(), String> {
     // The workspace works without the table, so a missing Cargo is not an error here.
-    if !cargo_accepts_lints().unwrap_or(false) {
+    if !git::with_temp_folder(cargo_accepts_lints).unwrap_or(false) {
         return Ok(());
     }
     edit_kit_manifests(items, |manifest| {
@@ -52,16 +52,13 @@ fn allow_table(lints: &[&str]) -> Table {
 
 /// Returns whether Cargo accepts the table `lints.cargo`. Older versions warn about it in every
 /// command. The version number does not decide this, because a nightly Cargo can opt in.
-fn cargo_accepts_lints() -> io::Result<bool> {
-    let folder = env::temp_dir().join(format!("handout-{}", process::id()));
-    fs::create_dir(&folder)?;
-    let manifest = folder.join("Cargo.toml");
-    fs::write(&manifest, "[workspace.lints.cargo]\n")?;
+fn cargo_accepts_lints(scratch: &Path) -> Result<bool, String> {
+    let manifest = scratch.join("Cargo.toml");
+    checkout::write(&manifest, b"[workspace.lints.cargo]\n", false)?;
     let output = Command::new("cargo")
         .args(["fetch", "--offline", "--config=term.quiet=false", "--manifest-path"])
         .arg(manifest)
-        .output();
-    fs::remove_dir_all(folder)?;
-    let output = output?;
+        .output()
+        .map_err(|error| format!("cannot run cargo: {error}"))?;
     Ok(output.status.success() && !String::from_utf8_lossy(&output.stderr).contains("lints.cargo"))
 }

@@ -214,15 +214,18 @@ const LATER_ADDED_DEPS: [&str; 3] = ["log", "serde_json", "tempfile"];
 ///
 /// Returns `None` if nothing is missing, or the student's file is invalid TOML (Cargo reports it).
 pub(crate) fn with_missing_lines(own: &[u8], new: &[u8]) -> Option<String> {
-    let own = str::from_utf8(own).ok()?;
-    let mut file: DocumentMut = own.replace("\r\n", "\n").parse().ok()?;
     let new: DocumentMut = String::from_utf8_lossy(new).parse().ok()?;
+    manifest::edit(own, |file| add_missing_lines(file, &new))
+}
+
+/// Returns whether a line was missing.
+fn add_missing_lines(file: &mut DocumentMut, new: &DocumentMut) -> bool {
     let mut was_missing = false;
     for table in ["alias", "dependencies", "dev-dependencies"] {
         for (key, setting) in new.get(table).and_then(TomlItem::as_table).into_iter().flatten() {
             let is_wanted = if facades::is_facade(key) {
                 // Cargo rejects a name with two sources, even if one is only for the tests.
-                !manifest::dependencies(&file).any(|(own, _)| manifest::is_same_name(own, key))
+                !manifest::dependencies(file).any(|(own, _)| manifest::is_same_name(own, key))
             } else {
                 // Only the instructor's crates are not inherited from the workspace.
                 table != "dependencies"
@@ -230,12 +233,11 @@ pub(crate) fn with_missing_lines(own: &[u8], new: &[u8]) -> Option<String> {
                     || setting.get("workspace").is_none()
             };
             if is_wanted {
-                was_missing |= try_insert(&mut file, table, key, setting);
+                was_missing |= try_insert(file, table, key, setting);
             }
         }
     }
-    let line_end = if own.contains("\r\n") { "\r\n" } else { "\n" };
-    was_missing.then(|| file.to_string().replace('\n', line_end))
+    was_missing
 }
 
 /// Adds a key to a table, unless the table has it. Returns whether it was missing.

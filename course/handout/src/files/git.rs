@@ -1,13 +1,12 @@
 //! Runs Git to list, hash, commit and patch files.
 
 use std::ffi::OsStr;
-use std::io::{ErrorKind, Write};
+use std::fs;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use std::{env, fs};
 
-use crate::files::{checkout, failed};
+use crate::files::checkout;
 
 /// Git sets these for hooks. If inherited, they would point our commands at a different repository.
 const HOOK_ENV_VARS: [&str; 4] = ["GIT_DIR", "GIT_INDEX_FILE", "GIT_PREFIX", "GIT_WORK_TREE"];
@@ -19,7 +18,7 @@ const SHA256_HEX_DIGITS: usize = 64;
 /// Returns a Git command that runs in a folder and ignores any enclosing repository. Otherwise the
 /// paths in a patch would be relative to that repository's root, and `git apply` would silently
 /// skip all files as being outside the folder.
-fn git_command<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
+pub(crate) fn command<I: IntoIterator<Item: AsRef<OsStr>>>(folder: &Path, arguments: I) -> Command {
     let mut command = Command::new("git");
     // Without this option, `git status` would write to the index.
     command.arg("--no-optional-locks").args(arguments).current_dir(folder).env("LC_ALL", "C");
@@ -37,20 +36,16 @@ pub fn run<I>(folder: &Path, arguments: I, input: &str) -> Result<Vec<u8>, Strin
 where
     I: IntoIterator<Item: AsRef<OsStr>>,
 {
-    run_with_all_errors(folder, arguments, input).map_err(|all| {
+    output(&mut command(folder, arguments), input).map_err(|all| {
         let line = all.lines().find(|line| line.starts_with("error: "));
         let line = line.or(all.lines().next()).unwrap_or_default();
         line.trim_start_matches("error: ").trim_start_matches("fatal: ").to_owned()
     })
 }
 
-/// Like [`run`], but an error has all lines of Git's message.
-pub(crate) fn run_with_all_errors<I: IntoIterator<Item: AsRef<OsStr>>>(
-    folder: &Path,
-    arguments: I,
-    input: &str,
-) -> Result<Vec<u8>, String> {
-    let done = run_with_input(&mut git_command(folder, arguments), input);
+/// Runs a [`command`] with this input, and returns its output or all lines of its error message.
+pub(crate) fn output(git: &mut Command, input: &str) -> Result<Vec<u8>, String> {
+    let done = run_with_input(git, input);
     let Output { status, stdout, stderr } =
         done.map_err(|error| format!("cannot run git: {error}"))?;
     if status.success() {
@@ -143,28 +138,15 @@ pub(crate) fn run_in_temp_repo(
     })
 }
 
-/// Runs `work` in an empty temporary folder. Other users cannot read it, because a clone stores its address.
+/// Runs `work` in an empty temporary folder. Other users cannot read it, because it may get a token.
 pub(crate) fn with_temp_folder<T>(
     work: impl FnOnce(&Path) -> Result<T, String>,
 ) -> Result<T, String> {
-    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
-    let builder = &mut fs::DirBuilder::new();
+    let mut builder = tempfile::Builder::new();
     #[cfg(unix)]
-    std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
-    let folder = loop {
-        let name = format!("handout-{}-{}", std::process::id(), NEXT_ID.fetch_add(1, Relaxed));
-        let folder = std::path::absolute(env::temp_dir()).unwrap_or_default().join(name);
-        match builder.create(&folder) {
-            Ok(()) => break folder,
-            // A killed process with the same ID has left it.
-            Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
-            Err(error) => return Err(failed("create", &folder, &error)),
-        }
-    };
-    let result = work(&folder);
-    // An error only leaves a temporary folder.
-    let _ = fs::remove_dir_all(&folder);
-    result
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    let folder = builder.prefix("handout-").tempdir();
+    work(folder.map_err(|error| format!("cannot create a temporary folder: {error}"))?.path())
 }
 
 /// Returns the number of uncommitted changes.
@@ -181,6 +163,8 @@ pub fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String>
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     #[test]
@@ -188,5 +172,14 @@ mod tests {
         let input = "line\n".repeat(200_000);
         let output = run_with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
         assert_eq!(output.stdout.len(), 1_000_000);
+    }
+
+    #[test]
+    fn a_temporary_folder_is_private_and_disappears() {
+        let folder = with_temp_folder(|folder| {
+            assert_eq!(folder.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+            Ok(folder.to_owned())
+        });
+        assert!(!folder.unwrap().exists());
     }
 }

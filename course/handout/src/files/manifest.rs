@@ -17,6 +17,16 @@ pub(crate) fn parse(path: &Path, text: &str) -> Result<DocumentMut, String> {
     })
 }
 
+/// Edits a student's file, and keeps its line endings. `change` returns whether it has changed it.
+///
+/// Returns `None` if nothing has changed, or if the file is invalid TOML.
+pub(crate) fn edit(text: &[u8], change: impl FnOnce(&mut DocumentMut) -> bool) -> Option<String> {
+    let text = str::from_utf8(text).ok()?;
+    let mut file: DocumentMut = text.replace("\r\n", "\n").parse().ok()?;
+    let line_end = if text.contains("\r\n") { "\r\n" } else { "\n" };
+    change(&mut file).then(|| file.to_string().replace('\n', line_end))
+}
+
 pub(crate) fn remove_key(table: &mut Item, key: &str) {
     if let Some(table) = table.as_table_mut() {
         table.remove(key);
@@ -35,6 +45,29 @@ pub(crate) fn dependencies(manifest: &DocumentMut) -> impl Iterator<Item = (&str
     let owners = [manifest.as_item()].into_iter().chain(platforms);
     let tables = owners.flat_map(|owner| entries(Some(owner)));
     tables.filter(|(name, _)| name.ends_with("dependencies")).flat_map(|(_, it)| entries(Some(it)))
+}
+
+/// Removes some of a package's [`dependencies`], and returns whether there were any.
+pub(crate) fn remove_dependencies(
+    manifest: &mut DocumentMut,
+    is_unwanted: impl Fn(&str, &Item) -> bool,
+) -> bool {
+    let mut has_removed = false;
+    let mut owners = vec![manifest.as_item_mut()];
+    while let Some(owner) = owners.pop() {
+        for (name, table) in owner.as_table_like_mut().into_iter().flat_map(|it| it.iter_mut()) {
+            let Some(table) = table.as_table_like_mut() else { continue };
+            if name == "target" {
+                owners.extend(table.iter_mut().map(|(_, platform)| platform));
+            } else if name.ends_with("dependencies") {
+                let unwanted = table.iter().filter(|(key, source)| is_unwanted(key, source));
+                for key in Vec::from_iter(unwanted.map(|(key, _)| key.to_owned())) {
+                    has_removed |= table.remove(&key).is_some();
+                }
+            }
+        }
+    }
+    has_removed
 }
 
 pub(crate) fn entries(table: Option<&Item>) -> impl Iterator<Item = (&str, &Item)> {

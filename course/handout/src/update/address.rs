@@ -1,12 +1,17 @@
 //! Defines [`Address`], the address of a class's repository. It may contain an access token.
 
+use std::collections::BTreeSet;
 use std::path::{self, Path, PathBuf};
 
 use super::STATE_DIR;
+use super::repository::Repository;
 use crate::files::{checkout, git};
 
 /// A shorter part of a login is not a token, but a name such as `git`.
 const MIN_TOKEN_BYTES: usize = 4;
+
+/// The protocols for which a credential helper can replace the login in a URL, or that ignore it.
+const SCHEMES_WITH_TOKENS: [&str; 5] = ["file", "ftp", "ftps", "http", "https"];
 
 /// A URL, or an absolute path.
 pub(super) struct Address(String);
@@ -19,6 +24,11 @@ impl Address {
             path => path.ok(),
         };
         Address(path.as_deref().and_then(Path::to_str).unwrap_or(text).to_owned())
+    }
+
+    /// Takes an address that Git has printed.
+    pub(super) fn verbatim(text: &str) -> Self {
+        Address(text.to_owned())
     }
 
     /// Returns the address that an earlier update has remembered.
@@ -44,18 +54,39 @@ impl Address {
         &self.0
     }
 
+    /// Returns the parts of a URL whose login may be a token.
+    pub(super) fn login(&self) -> Option<Login<'_>> {
+        let (scheme, rest) = self.0.split_once("://")?;
+        let (login, _) = rest.split(['/', '?', '#']).next()?.rsplit_once('@')?;
+        let location = &rest[login.len() + 1..];
+        let (name, password) = match login.split_once(':') {
+            Some((name, password)) => (name, Some(password)),
+            None => (login, None),
+        };
+        SCHEMES_WITH_TOKENS.contains(&scheme).then_some(Login { scheme, name, password, location })
+    }
+
     pub(super) fn is_workspace(&self, workspace: &Path) -> bool {
         repository(&self.0, workspace) == workspace
     }
 
-    /// Returns whether the workspace's remote `origin` is the same repository.
-    pub(super) fn is_origin(&self, workspace: &Path) -> bool {
-        // Git fails if there is no such remote.
-        let query = ["config", "--get-regexp", r"^remote\.origin\.(push)?url$"];
-        let settings = git::run(workspace, query, "").unwrap_or_default();
-        let settings = String::from_utf8_lossy(&settings);
-        let mut origins = settings.lines().filter_map(|line| line.split_once(' '));
-        origins.any(|(_, origin)| repository(origin, workspace) == repository(&self.0, workspace))
+    /// Returns the names of the workspace's remotes that are the same repository.
+    pub(super) fn remotes(&self, workspace: &Path) -> BTreeSet<String> {
+        let Some(Repository { top, .. }) = Repository::of(workspace) else {
+            return BTreeSet::new();
+        };
+        // Git fails if there is no remote.
+        let query = ["config", "--get-regexp", r"^remote\..*\.(push)?url$"];
+        let settings = git::run(&top, query, "").unwrap_or_default();
+        let mut names = BTreeSet::new();
+        for line in String::from_utf8_lossy(&settings).lines() {
+            if let Some((key, url)) = line.trim_start_matches("remote.").split_once(' ')
+                && repository(url, &top) == repository(&self.0, &top)
+            {
+                names.extend(key.rsplit_once('.').map(|(name, _)| name.to_owned()));
+            }
+        }
+        names
     }
 
     /// Removes the token from Git's message. Git quotes the address, and a server may quote the token.
@@ -70,6 +101,39 @@ impl Address {
             }
         }
         message
+    }
+}
+
+/// The parts of `scheme://name:password@location`, with their percent-encoding.
+pub(super) struct Login<'a> {
+    scheme: &'a str,
+    name: &'a str,
+    pub(super) password: Option<&'a str>,
+    location: &'a str,
+}
+
+impl Login<'_> {
+    pub(super) fn bare_url(&self) -> String {
+        format!("{}://{}", self.scheme, self.location)
+    }
+
+    /// Returns the line for the file of `git credential-store`, which requires a password.
+    pub(super) fn for_credential_store(&self) -> String {
+        let Login { scheme, name, password, location } = self;
+        let password = password.unwrap_or_default().replace('@', "%40");
+        format!("{scheme}://{}:{password}@{location}\n", name.replace('@', "%40"))
+    }
+
+    pub(super) fn decoded_name(&self) -> String {
+        let mut parts = self.name.split('%');
+        let mut bytes = Vec::from(parts.next().unwrap_or_default());
+        for part in parts {
+            match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
+                Some(byte) => bytes.extend([byte].into_iter().chain(part[2..].bytes())),
+                None => bytes.extend(format!("%{part}").bytes()),
+            }
+        }
+        String::from_utf8_lossy(&bytes).into_owned()
     }
 }
 

@@ -4,8 +4,9 @@
 //! the student's record. So this needs no commit, and no history in common with the class.
 //!
 //! A lab is *begun* if the student has edited its manifest, or has edited, added or deleted one of
-//! its Rust files. Provided files and the student's own tests do not count. Work in a stash or on
-//! another local branch counts, because Git would later mix it into the updated files.
+//! its Rust files. Provided files and the student's own tests do not count. Work in a stash, in another
+//! worktree, or on another local or remote branch counts, because Git would later mix it into the
+//! updated files.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -33,7 +34,7 @@ pub(super) struct Comparison<'a> {
     pub(super) edited: BTreeSet<PathBuf>,
     /// The files that the student's current branch has ever had.
     committed: BTreeSet<PathBuf>,
-    /// For each lab, one line for each edit in a stash or on another branch.
+    /// For each lab, one line for each edit in a stash, on another branch or in another worktree.
     other_work: BTreeMap<String, BTreeSet<String>>,
 }
 
@@ -87,17 +88,18 @@ impl<'a> Comparison<'a> {
             committed: BTreeSet::new(),
             other_work: BTreeMap::new(),
         };
-        if let Some(repository) = Repository::of(workspace)
-            && let Err(error) = this.read_repository(&repository)
-        {
-            printing::error_line!("warning: cannot look at your stashes and branches: {error}");
+        if let Some(repository) = Repository::of(workspace) {
+            this.read_repository(&repository).map_err(|error| {
+                format!("cannot look for your work in stashes, branches and worktrees: {error}")
+            })?;
         }
         Ok(this)
     }
 
     fn read_repository(&mut self, repository: &Repository) -> Result<(), String> {
         self.committed = repository.committed_files()?;
-        let work = repository.other_work(|path| self.lab_begun_by(path).is_some())?;
+        let is_wanted = |path: &Path| self.lab_begun_by(path).is_some();
+        let work = repository.other_work(&self.source.published, is_wanted)?;
         for ChangedFile { path, blob, contents } in work {
             let is_edit = match (contents, self.record.hash_of(&path)) {
                 (None, _) => self.was_handed_over(&path),
@@ -113,8 +115,8 @@ impl<'a> Comparison<'a> {
         Ok(())
     }
 
-    /// Returns the labs with work in a stash or on another branch, apart from the work that was
-    /// there when the user took the lab.
+    /// Returns the labs with work in a stash, on another branch or in another worktree, apart from
+    /// the work that was there when the user took the lab.
     pub(super) fn begun_elsewhere(&self) -> BTreeSet<String> {
         let mut labs = BTreeSet::new();
         for (lab, edits) in &self.other_work {

@@ -46,7 +46,7 @@ pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
     if address.is_workspace(workspace) {
         return Err("this address is your own workspace: name your class's repository".to_owned());
     }
-    let is_origin = given.is_some() && address.is_origin(workspace);
+    let is_origin = given.is_some() && address.remotes(workspace).contains("origin");
     if is_origin {
         printing::to_stderr(printing::wrap(ORIGIN_WARNING, printing::columns()));
     }
@@ -62,7 +62,7 @@ fn update(
     request: &Request,
 ) -> Result<String, String> {
     let own_record = checkout::read(&workspace.join(record::NAME))?;
-    let class = history::fetch(address, &own_record, Repository::of(workspace).as_ref())?;
+    let class = history::fetch(address, &own_record, workspace)?;
     // A shell completes the name of a lab with a slash.
     let taken = request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\']).to_owned());
     let taken = &BTreeSet::from_iter(taken);
@@ -116,11 +116,13 @@ fn check_taken(
     force: bool,
 ) -> Result<(), String> {
     let Comparison { labs, source: class, .. } = comparison;
+    let mut labs = labs.clone();
+    labs.retain(|lab| class.latest.keys().any(|path| path.starts_with(lab)));
     for lab in taken {
         // Nothing says whether an instructor's own lab has its solution yet.
         let lacks_solution =
             class.record.lab_folders().contains(lab) && !class.record.is_solved(lab);
-        if !labs.contains(lab) || !class.latest.keys().any(|path| path.starts_with(lab)) {
+        if !labs.contains(lab) {
             return Err(format!("the class has no lab `{lab}`: choose from {}", list(labs)));
         } else if lacks_solution && !force {
             return Err(format!(
@@ -141,7 +143,7 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
         if let Note::LabKept(lab) = note
             && comparison.begun_elsewhere().contains(lab)
         {
-            text += &format!("{lab}: a stash or another branch has your work.\n");
+            text += &format!("{lab}: a stash, another branch or another worktree has your work.\n");
         }
         text += &match note {
             Note::LabTaken(lab) if class.is_solved(lab) => {
@@ -156,6 +158,9 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
                 format!("{lab}: kept your code. The class has changed {files}\n")
             }
             Note::LinesAdded => format!("Added the class's missing lines to {files}\n"),
+            Note::DependenciesRemoved => {
+                format!("Removed the dependencies on retired packages from {files}\n")
+            }
             Note::EditsKept => format!("Kept your version, without the class's changes: {files}\n"),
             Note::EditsReplaced => format!("Replaced your edits of provided files: {files}\n"),
             Note::StaysMissing => {

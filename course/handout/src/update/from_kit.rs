@@ -130,6 +130,11 @@ fn describe(
     if !completed.is_empty() {
         text += &format!(", except for new lines in {}", list(&completed));
     }
+    let pruned = noted(Note::DependenciesRemoved);
+    if !pruned.is_empty() {
+        let word = if completed.is_empty() { "except for" } else { "and" };
+        text += &format!(", {word} the removal of retired dependencies from {}", list(&pruned));
+    }
     text += ".\n";
     text.extend(summary.map(|summary| summary + "\n"));
 
@@ -141,6 +146,7 @@ fn describe(
             removed.push(path.clone());
         } else if new.as_ref().is_some_and(|item| item.is_students)
             && !completed.contains(path)
+            && !pruned.contains(path)
             && !restored.contains(path)
             && path != Path::new(LOCK)
         {
@@ -161,7 +167,7 @@ fn describe(
         ("Removed", removed),
         ("In a begun lab, so they did not get the changes of their skeletons", outdated),
         (
-            "Begun in a stash or on another branch",
+            "Begun in a stash, on another branch or in another worktree",
             comparison.begun_elsewhere().iter().map(PathBuf::from).collect(),
         ),
         (

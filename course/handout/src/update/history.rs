@@ -1,15 +1,15 @@
 //! Reads all versions of a class's files from a temporary clone of its repository.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
 use super::address::Address;
 use super::commits::{self, FILE_MODE, Version, is_workspace_file, run};
+use super::login;
 use super::repository::Repository;
-use super::source::Source;
+use super::source::{Published, Source};
 use crate::files::item::Item;
 use crate::files::originals::ROOT_MANIFEST;
 use crate::files::{checkout, git};
@@ -25,28 +25,25 @@ const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/";
 pub(super) fn fetch(
     address: &Address,
     own_record: &[u8],
-    own_repository: Option<&Repository>,
+    workspace: &Path,
 ) -> Result<Source, String> {
-    git::with_temp_folder(|clone| {
-        let mut arguments = Vec::new();
-        if let Some(repository) = own_repository {
-            arguments.extend(repository.connection_options(clone)?.into_iter().map(OsString::from));
-        }
-        arguments
-            .extend(["clone", "--quiet", "--bare", "--", address.for_git()].map(OsString::from));
-        arguments.push(clone.into());
-        // A setting may have a relative path, such as that of an SSH key.
-        let folder = own_repository.map_or(clone, |repository| &repository.top);
-        git::run_with_all_errors(folder, arguments, "").map_err(|error| {
-            let error = Vec::from_iter(error.split_whitespace()).join(" ");
-            let error = address.hide_token(&error);
-            format!("cannot fetch the class's repository: {}", error.replace("fatal: ", ""))
-        })?;
-        read(clone, own_record)
+    let folder =
+        Repository::of(workspace).map_or(workspace.to_owned(), |repository| repository.top);
+    git::with_temp_folder(|scratch| {
+        let clone = login::clone(address, &folder, scratch)?;
+        read(&clone, own_record, published(&clone, address.remotes(workspace))?)
     })
 }
 
-fn read(clone: &Path, own_record: &[u8]) -> Result<Source, String> {
+fn published(clone: &Path, remotes: BTreeSet<String>) -> Result<Published, String> {
+    let all = run(clone, &["rev-list", "--all", "--"], "")?;
+    let (versions, removed) = commits::versions(clone, &String::from_utf8_lossy(&all))?;
+    let mut changes = BTreeSet::from_iter(versions.into_iter().map(|it| (it.path, it.blob)));
+    changes.extend(removed.into_iter().map(|path| (path, String::new())));
+    Ok(Published { remotes, changes })
+}
+
+fn read(clone: &Path, own_record: &[u8], published: Published) -> Result<Source, String> {
     let (all, removed) = commits::versions_of_head(clone)?;
     let blobs = commits::read_blobs(clone, &all)?;
     let mut skipped = BTreeSet::new();
@@ -76,7 +73,7 @@ fn read(clone: &Path, own_record: &[u8]) -> Result<Source, String> {
     for Version { path, blob, .. } in all {
         versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
     }
-    Ok(Source { record, latest, versions, skipped, removed, changed })
+    Ok(Source { record, latest, versions, skipped, removed, changed, published })
 }
 
 fn latest_files(

@@ -116,7 +116,7 @@ pub(crate) fn folders<'a>(files: impl Iterator<Item = &'a PathBuf>) -> BTreeSet<
 }
 
 /// Returns the folder that a path in a package's manifest names, if it is inside the workspace.
-fn resolve(workspace: &Path, package: &str, path: &str) -> Option<String> {
+pub(crate) fn resolve(workspace: &Path, package: &str, path: &str) -> Option<String> {
     if Path::new(path).is_absolute() {
         let [top, full] = [workspace, path.as_ref()].map(dunce::canonicalize);
         return full.ok()?.strip_prefix(top.ok()?).ok().map(links::to_slash);

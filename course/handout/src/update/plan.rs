@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::changes::{self, Change};
 use super::comparison::Comparison;
 use super::policy::{OnEdit, Policy};
+use super::retired::Retired;
 use super::{edited_provided, list, own_packages, readme, root_manifest};
 use crate::cargo::settings::{self, CARGO_CONFIG};
 use crate::files::checkout;
@@ -34,6 +35,8 @@ pub(super) enum Note {
     LabKept(String),
     /// An edited file gets the dependencies or aliases that it lacks.
     LinesAdded,
+    /// A manifest loses its dependencies on retired packages.
+    DependenciesRemoved,
     /// An edited file stays, although the source's has changed.
     EditsKept,
     /// A provided file loses its edits.
@@ -74,6 +77,7 @@ impl Planner<'_> {
         for (path, old) in files {
             self.plan_file(path, old.as_deref(), &mut plan)?;
         }
+        self.remove_retired(&mut plan)?;
         changes::check_paths(workspace, &plan.changes, self.policy)?;
         Ok(plan)
     }
@@ -229,6 +233,39 @@ impl Planner<'_> {
         Ok(())
     }
 
+    /// Removes the dependencies on retired packages from the labs and the student's own packages.
+    fn remove_retired(&self, plan: &mut Plan) -> Result<(), String> {
+        let Comparison { workspace, labs, .. } = self.comparison;
+        let retired = Retired::new(self.comparison, self.kept);
+        let own = own_packages::find(workspace, &self.given_packages());
+        for package in labs.iter().chain(&own) {
+            let path = Path::new(package).join("Cargo.toml");
+            let planned = plan.changes.iter().position(|change| change.path == path);
+            let old = match planned {
+                Some(index) => plan.changes[index].new.as_ref().map(|it| it.contents.clone()),
+                None => changes::read(&workspace.join(&path))?,
+            };
+            let Some(text) = old.as_ref().and_then(|old| retired.remove_from(package, old)) else {
+                continue;
+            };
+            plan.notes.entry(Note::DependenciesRemoved).or_default().push(path.clone());
+            let contents = text.into();
+            let new =
+                Some(Item { path: path.clone(), contents, is_students: true, is_program: false });
+            match planned {
+                Some(index) => plan.changes[index].new = new,
+                None => plan.changes.push(Change { path, old, new }),
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the folders of the packages that the student has got from the kit or the class.
+    fn given_packages(&self) -> BTreeSet<String> {
+        let Comparison { record, source, .. } = self.comparison;
+        own_packages::folders(source.versions.keys().chain(record.kit_files()))
+    }
+
     fn is_current(&self, path: &Path, old: Option<&[u8]>, new: Option<&Item>) -> bool {
         let (Some(old), Some(new)) = (old, new) else { return old.is_none() && new.is_none() };
         checkout::is_current(path, old, &new.contents)
@@ -244,13 +281,15 @@ impl Planner<'_> {
     }
 
     fn merge_root_manifest(&self, latest: &Item) -> Result<root_manifest::Merged, String> {
-        let Comparison { workspace, record, source, .. } = self.comparison;
-        let given = own_packages::folders(source.versions.keys().chain(record.kit_files()));
+        let Comparison { workspace, source, .. } = self.comparison;
+        let given = self.given_packages();
         if self.policy.on_edit == OnEdit::Refuse {
             // All edits other than further members have been refused.
             let item = own_packages::add_to(latest, &own_packages::find(workspace, &given))?;
             return Ok(root_manifest::Merged { item, has_lost_edits: false });
         }
-        root_manifest::merge(workspace, latest, &source.versions[&latest.path], &given, self.kept)
+        let versions = &source.versions[&latest.path];
+        let retired = Retired::new(self.comparison, self.kept);
+        root_manifest::merge(workspace, latest, versions, &given, self.kept, &retired)
     }
 }

@@ -1,20 +1,19 @@
 //! Reads the Git repository that contains a workspace. An update never writes to it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use super::changes;
 use super::commits::{self, Version, run};
-use crate::files::git;
+use super::source::Published;
+use crate::files::{checkout, git};
+use crate::workspace::record::{self, Record};
 
-/// How the names of the settings begin that Git needs to reach a server.
-const CONNECTION_SETTINGS: [&str; 7] =
-    ["core.askpass", "core.sshcommand", "credential.", "http.", "protocol.", "ssh.", "url."];
-
-/// A file as a commit has left it.
+/// A file as a commit or another worktree has it.
 pub(super) struct ChangedFile {
     /// The path in the workspace.
     pub(super) path: PathBuf,
-    /// Git's name of the contents, or an empty text if the commit has removed the file.
+    /// Git's name of the contents, or an empty text if the file is removed.
     pub(super) blob: String,
     pub(super) contents: Option<Vec<u8>>,
 }
@@ -47,63 +46,87 @@ impl Repository {
         }
     }
 
-    /// Returns the options that give a clone into `folder` the settings of a fetch here. For
-    /// example, an `includeIf` may select a different SSH key for this repository.
-    pub(super) fn connection_options(&self, folder: &Path) -> Result<Vec<String>, String> {
-        let list = ["config", "--list", "-z"];
-        let general = String::from_utf8_lossy(&git::run(folder, list, "")?).into_owned();
-        let own = String::from_utf8_lossy(&git::run(&self.top, list, "")?).into_owned();
-        let mut options = Vec::new();
-        for setting in own.split('\0') {
-            // Git would send an `http.extraHeader` twice if it got it twice.
-            let is_new = !general.split('\0').any(|known| known == setting);
-            if is_new && CONNECTION_SETTINGS.iter().any(|name| setting.starts_with(name)) {
-                options.extend(["-c".to_owned(), setting.replacen('\n', "=", 1)]);
-            }
-        }
-        Ok(options)
-    }
-
     /// Returns the files of the workspace that the current branch has ever had.
     pub(super) fn committed_files(&self) -> Result<BTreeSet<PathBuf>, String> {
         let (versions, _) = commits::versions_of_head(&self.top)?;
         Ok(versions.iter().filter_map(|version| self.in_workspace(&version.path)).collect())
     }
 
-    /// Returns what the stashes and the other local branches have changed, as far as the current
-    /// branch lacks these commits.
+    /// Returns what the stashes, the other worktrees and the local and remote branches have changed,
+    /// as far as the current branch lacks it.
     pub(super) fn other_work(
         &self,
+        published: &Published,
         is_wanted: impl Fn(&Path) -> bool,
     ) -> Result<Vec<ChangedFile>, String> {
+        let wanted = |path: &Path| self.in_workspace(path).filter(|path| is_wanted(path));
+        let exclude = |remote| format!("--exclude={remote}/*");
+        let mut remote = Vec::from_iter(published.remotes.iter().map(exclude));
+        remote.push("--remotes".to_owned());
+        let mut work = self.committed_work(&remote, "", wanted)?;
+        work.retain(|file| !published.changes.contains(&(file.path.clone(), file.blob.clone())));
+
         let stashes = run(&self.top, &["stash", "list", "--format=%H"], "")?;
-        let list = [
-            "rev-list",
-            "--parents",
-            "--ignore-missing",
-            "--branches",
-            "--stdin",
-            "--not",
-            "HEAD",
-            "--",
-        ];
-        let listed = run(&self.top, &list, &String::from_utf8_lossy(&stashes))?;
+        let mut tips = String::from_utf8_lossy(&stashes).into_owned();
+        for line in
+            run(&self.top, &["worktree", "list", "--porcelain"], "")?.split(|&it| it == b'\n')
+        {
+            if let Some(commit) = line.strip_prefix(b"HEAD ") {
+                tips += &format!("{}\n", String::from_utf8_lossy(commit));
+            } else if let Some(folder) = line.strip_prefix(b"worktree ")
+                // A deleted worktree stays in the list.
+                && let Ok(folder) = dunce::canonicalize(checkout::path_from_bytes(folder))
+                && folder != self.top
+                && folder.join(".git").exists()
+            {
+                work.extend(uncommitted_work(&folder, wanted)?);
+            }
+        }
+        work.extend(self.committed_work(&["--branches".to_owned()], &tips, wanted)?);
+        Ok(work)
+    }
+
+    /// Returns the changes in the history of some refs, and of the commit in each line of `tips`.
+    /// `wanted` returns a file's path in the workspace.
+    fn committed_work(
+        &self,
+        refs: &[String],
+        tips: &str,
+        wanted: impl Fn(&Path) -> Option<PathBuf>,
+    ) -> Result<Vec<ChangedFile>, String> {
+        let mut list = vec!["rev-list", "--parents", "--ignore-missing"];
+        list.extend(refs.iter().map(String::as_str));
+        list.extend(["--stdin", "--not", "HEAD", "--"]);
+        let listed = run(&self.top, &list, tips)?;
         // Only first parents count. A stash's third one lacks all files but the untracked ones.
         let mut pairs = String::new();
         for line in String::from_utf8_lossy(&listed).lines() {
             pairs += &(Vec::from_iter(line.split(' ').take(2)).join(" ") + "\n");
         }
         let (mut versions, removed) = commits::versions(&self.top, &pairs)?;
-        let wanted = |path: &Path| self.in_workspace(path).filter(|path| is_wanted(path));
-        versions.retain(|version| wanted(&version.path).is_some());
+        let record_path = self.prefix.join(record::NAME);
+        versions.retain(|version| version.path == record_path || wanted(&version.path).is_some());
         let blobs = commits::read_blobs(&self.top, &versions)?;
+        let mut records = BTreeMap::new();
+        for Version { commit, blob, .. } in versions.iter().filter(|it| it.path == record_path) {
+            // A damaged record explains no change.
+            records.extend(Record::parse(&blobs[blob], record::NAME).map(|it| (commit, it)));
+        }
         let mut work = Vec::new();
-        for Version { path, blob, .. } in versions {
-            let contents = Some(blobs[&blob].clone());
-            work.extend(wanted(&path).map(|path| ChangedFile { path, blob, contents }));
+        for Version { path, commit, blob } in &versions {
+            let Some(path) = wanted(path) else { continue };
+            // The commit of an update has the hashes of its new files.
+            if records.get(commit).and_then(|record| record.hash_of(&path)) != Some(blob) {
+                let contents = Some(blobs[blob].clone());
+                work.push(ChangedFile { path, blob: blob.clone(), contents });
+            }
         }
         for path in removed.iter().filter_map(|path| wanted(path)) {
-            work.push(ChangedFile { path, blob: String::new(), contents: None });
+            // A solution may lack a file of its skeleton.
+            let lab = path.iter().next().unwrap_or_default().to_string_lossy();
+            if !records.values().any(|record| record.is_solved(&lab)) {
+                work.push(ChangedFile { path, blob: String::new(), contents: None });
+            }
         }
         Ok(work)
     }
@@ -111,4 +134,26 @@ impl Repository {
     fn in_workspace(&self, path: &Path) -> Option<PathBuf> {
         path.strip_prefix(&self.prefix).ok().map(Path::to_owned)
     }
+}
+
+/// Returns the files of a worktree that differ from its last commit, also the untracked ones.
+fn uncommitted_work(
+    worktree: &Path,
+    wanted: impl Fn(&Path) -> Option<PathBuf>,
+) -> Result<Vec<ChangedFile>, String> {
+    let status = ["status", "--porcelain", "-z", "--no-renames", "--untracked-files=all"];
+    let mut work = Vec::new();
+    for entry in run(worktree, &status, "")?.split(|&byte| byte == 0) {
+        // An entry is `XY PATH`.
+        let name = checkout::path_from_bytes(entry.get(3..).unwrap_or_default());
+        let Some(path) = wanted(&name) else { continue };
+        let contents = changes::read(&worktree.join(&name))?;
+        let mut blob = Vec::new();
+        if contents.is_some() {
+            blob = git::run(worktree, ["hash-object".as_ref(), "--".as_ref(), &*name], "")?;
+        }
+        let blob = String::from_utf8_lossy(&blob).trim().to_owned();
+        work.push(ChangedFile { path, blob, contents });
+    }
+    Ok(work)
 }

@@ -9,6 +9,7 @@ use std::path::Path;
 use toml_edit::{DocumentMut, Table};
 
 use super::own_packages;
+use super::retired::Retired;
 use crate::files::item::Item;
 use crate::files::originals::{ROOT_MANIFEST, ROOT_MANIFEST_ORIGINAL};
 use crate::files::{checkout, git, manifest};
@@ -61,12 +62,13 @@ pub(crate) struct Merged {
 /// Adds the student's part of a workspace's manifest to the class's `latest`. `versions` are all
 /// of the class's manifests, and `given` has the folders of its packages. The labs in `begun` keep
 /// their manifests.
-pub(crate) fn merge(
+pub(super) fn merge(
     folder: &Path,
     latest: &Item,
     versions: &[Vec<u8>],
     given: &BTreeSet<String>,
     begun: &BTreeSet<String>,
+    retired: &Retired<'_>,
 ) -> Result<Merged, String> {
     let path = folder.join(ROOT_MANIFEST);
     let mut own = if path.is_file() { manifest::read(&path)? } else { DocumentMut::new() };
@@ -85,7 +87,7 @@ pub(crate) fn merge(
         used.extend(dependencies_of(&folder.join(package)));
     }
     let current = table(&mut merged, DEPENDENCIES).cloned().unwrap_or_default();
-    used.retain(|name| !current.contains_key(name));
+    used.retain(|name| !current.contains_key(name) && !retired.has_key(name));
     let mut added = table(&mut own, DEPENDENCIES).cloned().unwrap_or_default();
     for of_class in versions.iter_mut().filter_map(|version| table(version, DEPENDENCIES)) {
         added.retain(|name, _| !of_class.contains_key(name) || used.contains(name));

@@ -25,6 +25,17 @@ pub(super) struct Source {
     /// never had it. The student may have some of these changes already, because an instructor's
     /// own commit leaves the record as it is. So this serves only for the notes.
     pub(super) changed: Option<BTreeSet<PathBuf>>,
+    pub(super) published: Published,
+}
+
+/// Identifies the class's own commits on the student's remote branches. It is empty for the kit.
+#[derive(Default)]
+pub(super) struct Published {
+    /// The student's remotes that are the class's repository.
+    pub(super) remotes: BTreeSet<String>,
+    /// The paths and blobs on all branches of the class, which a fork or a template copies. An
+    /// empty blob stands for a removal.
+    pub(super) changes: BTreeSet<(PathBuf, String)>,
 }
 
 impl Source {
@@ -51,6 +62,7 @@ impl Source {
             skipped: BTreeSet::new(),
             removed: BTreeSet::new(),
             changed: None,
+            published: Published::default(),
         })
     }
 

@@ -1,15 +1,13 @@
 //! Reads and validates the extra crates that an instructor allows, and locates hidden tests.
 
 use std::path::Path;
-use std::process::{self, Command, Output};
-use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
-use std::{env, fs};
+use std::process::{Command, Output};
 
 use toml_edit::{Document, Item as TomlItem, Table};
 
 use crate::cargo::facades;
 use crate::catalog::course::Lab;
-use crate::files::{checkout, failed, manifest};
+use crate::files::{checkout, git, manifest};
 
 /// The folder with a subfolder of hidden tests for each lab.
 pub const HIDDEN: &str = "course/hidden";
@@ -84,7 +82,7 @@ fn rejection_reason(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<S
         return Ok(Some(format!("has `{field}`, so the grader could not build with it")));
     }
     if !is_set("workspace") {
-        return resolution_error(kit, key, source);
+        return git::with_temp_folder(|scratch| resolution_error(kit, key, source, scratch));
     }
     let manifest = manifest::read(&kit.join("Cargo.toml"))?;
     let is_shared =
@@ -94,11 +92,12 @@ fn rejection_reason(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<S
 
 /// Has Cargo resolve a package with only this dependency, and returns its error, if any. Cargo uses
 /// the network only if offline resolution fails.
-fn resolution_error(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<String>, String> {
-    static NEXT_ID: AtomicU32 = AtomicU32::new(0);
-    let name = format!("handout-{}-{}-crate", process::id(), NEXT_ID.fetch_add(1, Relaxed));
-    let scratch = env::temp_dir().join(name);
-    fs::create_dir(&scratch).map_err(|error| failed("create", &scratch, &error))?;
+fn resolution_error(
+    kit: &Path,
+    key: &str,
+    source: &TomlItem,
+    scratch: &Path,
+) -> Result<Option<String>, String> {
     let path = scratch.join("Cargo.toml");
     let mut package = manifest::parse(&path, PROBE_MANIFEST)?;
     package["dependencies"][key] = source.clone();
@@ -108,12 +107,10 @@ fn resolution_error(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<S
         let output = cargo.args(options).current_dir(kit).output();
         output.map_err(|error| format!("cannot run cargo: {error}"))
     };
-    let output = checkout::write(&path, package.to_string().as_bytes(), false)
-        .and_then(|()| resolve(&["--offline"]))
-        .and_then(|output| if output.status.success() { Ok(output) } else { resolve(&[]) });
-    // An error only leaves a small temporary folder.
-    let _ = fs::remove_dir_all(&scratch);
-    let Output { status, stderr, .. } = output?;
+    checkout::write(&path, package.to_string().as_bytes(), false)?;
+    let offline = resolve(&["--offline"])?;
+    let Output { status, stderr, .. } =
+        if offline.status.success() { offline } else { resolve(&[])? };
     let messages = String::from_utf8_lossy(&stderr);
     // Cargo's first line may only name the temporary package.
     let mut causes = messages.lines().map(str::trim).filter(|line| {
@@ -125,9 +122,11 @@ fn resolution_error(kit: &Path, key: &str, source: &TomlItem) -> Result<Option<S
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
     use crate::catalog::edition::Edition;
-    use crate::files::{git, links};
+    use crate::files::links;
     use crate::workspace::contents::{Handout, Item};
 
     #[test]

@@ -29,7 +29,7 @@ const ROOT_FILES: [&str; 7] = [
 ];
 
 /// The folder with everything that a student seldom reads, in the kit and in a handout.
-const KIT_DIR: &str = "kit";
+pub(crate) const KIT_DIR: &str = "kit";
 
 /// The packages under [`KIT_DIR`] that students get, without their tests.
 const KIT_PACKAGES: [&str; 17] = [
@@ -57,8 +57,9 @@ const ROOT_PACKAGES: [&str; 2] = ["labrpc", "scripts"];
 
 const MR_APPS: &str = "mrapps";
 
-/// Only the tests of the lab `mapreduce` need this package of the kit, like [`MR_TESTER`].
-const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
+/// An empty package. The manifest of a begun MapReduce names it, and a student takes this release
+/// with the previous updater, which leaves that line. So only the next release can drop it.
+pub(crate) const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
 
 const STUDENT_DOCS: [&str; 8] = [
     "bundle.md",

@@ -3,6 +3,9 @@
 mod arrangements;
 mod bad_input;
 mod fixture;
+mod logins;
+mod other_work;
+mod retired;
 
 use std::fs;
 

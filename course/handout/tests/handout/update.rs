@@ -185,7 +185,7 @@ fn an_added_file_or_a_stash_keeps_a_lab_and_a_restored_file_is_named() {
     let text = workspace.update("");
     assert_eq!(skeletons.map(|name| workspace.read(name)), ["an older text\n"; 2]);
     assert!(
-        text.contains("Restored: rustfmt.toml\n") && text.contains("branch: kvraft\n"),
+        text.contains("Restored: rustfmt.toml\n") && text.contains("worktree: kvraft\n"),
         "{text}"
     );
 }

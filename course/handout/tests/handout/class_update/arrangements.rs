@@ -6,55 +6,6 @@ use super::fixture::{Folder, class_and_student};
 use super::{RAFT, TEST};
 
 #[test]
-fn work_in_a_stash_or_on_a_branch_keeps_its_lab_until_it_is_taken() {
-    for (file, commands) in [
-        (RAFT, "stash"),
-        ("raft/src/log.rs", "stash --include-untracked"),
-        (RAFT, "switch --create mine,commit --all --message Mine,switch -"),
-    ] {
-        let (_top, class, _) = class_and_student();
-        let student = class.clone_as("clone");
-        student.git("remote remove origin");
-        student.write(file, "mine");
-        commands.split(',').for_each(|command| _ = student.git(command));
-        class.write(RAFT, "solution");
-        class.write("kvraft/src/server.rs", "new");
-        class.publish(2023, &["raft"]);
-        let text = student.update("../class");
-        assert!(text.contains("raft: a stash or another branch has your work."), "{text}");
-        assert_eq!(student.differences(&class), RAFT, "{commands}");
-
-        student.update("../class --take raft");
-        class.write(RAFT, "fixed solution");
-        class.commit();
-        student.update("../class");
-        assert_eq!(student.read(RAFT), "fixed solution");
-
-        student.commit();
-        student.write(RAFT, "later work");
-        student.git("stash");
-        class.write(RAFT, "fixed again");
-        class.commit();
-        assert!(student.update("../class").contains("a stash or another branch"));
-    }
-}
-
-#[test]
-fn a_lab_gets_its_solution_when_the_stash_is_dropped() {
-    let (_top, class, _) = class_and_student();
-    let student = class.clone_as("clone");
-    student.write(RAFT, "mine");
-    student.git("stash");
-    class.write("raft/src/log.rs", "only the solution has this file");
-    class.publish(2023, &["raft"]);
-    student.update("../class");
-    assert_eq!(student.differences(&class), "raft/src/log.rs");
-    student.git("stash drop");
-    student.update("../class");
-    assert_eq!(student.differences(&class), "");
-}
-
-#[test]
 fn a_package_of_the_instructor_is_a_lab() {
     let (_top, class, student) = class_and_student();
     let sources = ["extra/gossip/src/message.rs", "extra/gossip/src/node.rs"];

@@ -83,6 +83,8 @@ impl Folder {
         let mut command = Command::new(program);
         command.env("GIT_CONFIG_GLOBAL", self.0.join("../gitconfig")).current_dir(&self.0);
         command.env("GIT_CONFIG_NOSYSTEM", "1").env("GIT_DEFAULT_HASH", "sha256");
+        // Without these, a login could ask the developer, or go through a proxy.
+        command.env("GIT_TERMINAL_PROMPT", "0").env("GIT_ASKPASS", "").env("no_proxy", "*");
         command
     }
 
@@ -138,9 +140,10 @@ impl Folder {
         for line in self.git("ls-files --stage").lines() {
             let (about, name) = line.split_once('\t').unwrap();
             let hash = about.split(' ').nth(1).unwrap();
-            labs.extend(name.strip_suffix("/Cargo.toml").map(str::to_owned));
+            let is_kit = name.starts_with("kit/") || name == "Cargo.toml";
+            labs.extend(name.strip_suffix("/Cargo.toml").filter(|_| !is_kit).map(str::to_owned));
             let is_test = name.contains("/tests/") && !name.ends_with("mine.rs");
-            if is_test || PROVIDED.split(' ').any(|it| it == name) || name == "Cargo.toml" {
+            if is_test || is_kit || PROVIDED.split(' ').any(|it| it == name) {
                 record["kit"][name] = hash.into();
             } else if name != ".handout.json" && !name.contains("staff/") {
                 record["skeletons"][name] = hash.into();

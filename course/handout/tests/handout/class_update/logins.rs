@@ -1,0 +1,95 @@
+//! Checks that an update logs in as `git fetch` does, and keeps tokens out of arguments.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::{fs, thread};
+
+use super::fixture::{Folder, class_and_student};
+
+/// `me@school:s3cret/` and `s3cret:`, in Base64.
+const LOGINS: [&str; 2] = ["bWVAc2Nob29sOnMzY3JldC8=", "czNjcmV0Og=="];
+
+/// Serves a class's repository to each request with exactly one of the [`LOGINS`]. Returns the host.
+fn serve(class: &Folder) -> String {
+    class.git("update-server-info");
+    let files = class.0.join(".git");
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let host = listener.local_addr().unwrap().to_string();
+    thread::spawn(move || {
+        for mut stream in listener.incoming().map(Result::unwrap) {
+            let lines = BufReader::new(&stream).lines().map_while(Result::ok);
+            let request = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
+            let Some((_, path)) = request.first().and_then(|it| it.split_once("/class/")) else {
+                continue;
+            };
+            let file = fs::read(files.join(path.split(['?', ' ']).next().unwrap()));
+            let logins = request.iter().filter_map(|it| it.strip_prefix("Authorization: Basic "));
+            let is_known = matches!(Vec::from_iter(logins)[..], [one] if LOGINS.contains(&one));
+            let (status, body) = match file {
+                _ if !is_known => ("401 Unauthorized\r\nWWW-Authenticate: Basic", Vec::new()),
+                Ok(body) => ("200 OK", body),
+                Err(_) => ("404 Not Found", Vec::new()),
+            };
+            let length = body.len();
+            let head = format!("HTTP/1.0 {status}\r\nContent-Length: {length}\r\n\r\n");
+            // Git may drop a request that it no longer needs.
+            let _ = stream.write_all(&[head.as_bytes(), &body].concat());
+        }
+    });
+    host
+}
+
+/// Returns settings that forget the earlier credential helpers, and add one with this answer.
+fn helper(answer: &str) -> String {
+    format!("[credential]\nhelper =\nhelper = \"!f() {{ {answer}; }}; f\"\n")
+}
+
+#[test]
+fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
+    let (top, class, student) = class_and_student();
+    let host = serve(&class);
+    student.git("init --object-format=sha1");
+    let repository_settings = student.read(".git/config");
+    let trace = top.path().join("trace");
+
+    let stranger = helper("echo username=stranger; echo password=x");
+    let right = helper(r#"echo username=me@school; echo \"password=$(git config my.token)\""#);
+    let by_name = helper("grep -q username=me@school && echo password=$(git config my.token)");
+    let header = format!("[http]\nextraHeader = Authorization: Basic {}\n", LOGINS[0]);
+    let header_again = header.replace("[http]", "[http]\nextraHeader =");
+    let rewrite = format!("[url \"http://s3cret@{host}/\"]\ninsteadOf = http://{host}/\n");
+    for (login, global, local) in [
+        ("", &*stranger, &*right),
+        ("", &header, ""),
+        ("", &header, &header_again),
+        ("", "", &rewrite),
+        ("me%40school:s3cret%2F@", &stranger, ""),
+        ("s3cret@", "", ""),
+        ("me%40school@", &by_name, ""),
+    ] {
+        student.write("../gitconfig", global);
+        student.write(".git/config", &format!("{repository_settings}{local}[my]\ntoken=s3cret/"));
+        let address = format!("http://{login}{host}/class");
+        let mut fetch = student.command("git");
+        fetch.args(["fetch", "--dry-run", &address]);
+        let mut update = student.update_command(&address);
+        update.env("GIT_TRACE", &trace);
+        for command in [&mut fetch, &mut update] {
+            let output = command.output().unwrap();
+            assert!(output.status.success(), "{address}\n{global}{local}{output:?}");
+        }
+    }
+    let commands = fs::read_to_string(trace).unwrap();
+    assert!(commands.contains("remote-http"), "{commands}");
+    assert!(!commands.contains("s3cret") && !commands.contains(LOGINS[0]), "{commands}");
+}
+
+#[test]
+fn a_wrong_token_is_refused_without_being_shown() {
+    let (_top, class, student) = class_and_student();
+    let host = serve(&class);
+    for login in ["me:wr0ng", "wr0ng"] {
+        let text = student.refuses(&format!("http://{login}@{host}/class"), "cannot fetch");
+        assert!(!text.contains("wr0ng"), "{text}");
+    }
+}
