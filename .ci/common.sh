@@ -62,14 +62,6 @@ labs_with() {
         course/course.toml | grep . || fail "no lab of course.toml has the key $1"
 }
 
-# releases: prints the releases, the last one first. Each has a folder of samples, so a release
-# that is missing from the list is an error.
-releases() {
-    diff <(sort .ci/release) <(basename -a scripts/tests/releases/*/ | sort) >&2 ||
-        fail ".ci/release must list exactly the releases that have a folder in scripts/tests/releases"
-    cat .ci/release
-}
-
 # A script may set this to a file, which then gets a row for each step. Its steps must be programs,
 # because a function would run without `set -e`.
 step_times=
