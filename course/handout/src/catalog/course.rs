@@ -167,13 +167,11 @@ impl Part {
     }
 
     /// Returns whether the course gave credit for one of the part's tests.
-    #[doc(hidden)]
     pub fn has_credit(&self) -> bool {
         self.tests.iter().any(|test| test.has_credit)
     }
 
     /// Returns whether a torture test of the lab needs this part, or a later one.
-    #[doc(hidden)]
     pub fn is_needed_by(&self, test: &str) -> bool {
         !self
             .lab
@@ -183,7 +181,6 @@ impl Part {
     }
 
     /// Returns what the part adds to the state view.
-    #[doc(hidden)]
     pub fn view(&self) -> Option<&'static str> {
         lookup(&self.lab.view_additions, self.word).copied()
     }
