@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use toml_edit::Table;
 
 use crate::cargo::manifest_gen::MR_TESTER;
-use crate::cargo::{cluster_stores, debug_lines, facades, lints, manifest_gen, settings};
+use crate::cargo::{cluster_stores, facades, lints, manifest_gen, settings};
 use crate::catalog::course::{FOLDERS_OF_YEARS, Lab, includes_year};
 pub use crate::catalog::lab_selection::Handout;
 use crate::catalog::sources;
@@ -29,7 +29,7 @@ const ROOT_FILES: [&str; 7] = [
 ];
 
 /// The folder with everything that a student seldom reads, in the kit and in a handout.
-const KIT_DIR: &str = "kit";
+pub(crate) const KIT_DIR: &str = "kit";
 
 /// The packages under [`KIT_DIR`] that students get, without their tests.
 const KIT_PACKAGES: [&str; 17] = [
@@ -57,8 +57,9 @@ const ROOT_PACKAGES: [&str; 2] = ["labrpc", "scripts"];
 
 const MR_APPS: &str = "mrapps";
 
-/// Only the tests of the lab `mapreduce` need this package of the kit, like [`MR_TESTER`].
-const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
+/// An empty package. The manifest of a begun MapReduce names it, and a student takes this release
+/// with the previous updater, which leaves that line. So only the next release can drop it.
+pub(crate) const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
 
 const STUDENT_DOCS: [&str; 8] = [
     "bundle.md",
@@ -191,14 +192,12 @@ impl Handout {
         lints::silence_kit_warnings(&mut items)?;
         settings::remove_tempfile(&mut items);
         settings::disable_bin_tests(&mut items)?;
-        settings::add_allowed_crates(&mut items, &class::allowed_crates(kit)?)?;
-        // An instructor's `log` dependency may require the real crate.
-        let mut needs_real_log = false;
-        for item in items.iter().filter(|item| item.is_students) {
-            needs_real_log |= debug_lines::needs_real_log(kit, &item.path, &item.contents)?;
-        }
-        if needs_real_log {
-            debug_lines::use_real_log(&mut items)?;
+        let crates = class::allowed_crates(kit)?;
+        settings::add_allowed_crates(&mut items, &crates)?;
+        if let Some(source) = crates.get(facades::LOG_CRATE)
+            && facades::incompatibility(kit, facades::LOG_CRATE, source)?.is_some()
+        {
+            facades::use_real_log(&mut items)?;
         }
         items.extend(originals::pristine_copies(&items));
         Ok(items)
