@@ -54,23 +54,13 @@ fn code_with_and_without_labstd_is_graded() {
     submissions.copy("ordinary", "plain/kvsrv");
     let (folder, release) =
         (submissions.folder(), repo_root().join("scripts/tests/releases/5b7197e4"));
-    let archive = folder.join("release.zip");
-    fs::copy(release.join("kvsrv-handin.zip"), &archive).unwrap();
-    let mut files = zip::ZipArchive::new(fs::File::open(archive).unwrap()).unwrap();
-    files.extract(folder.join("mixed")).unwrap();
-    let root = fs::read_to_string(folder.join("mixed/kvsrv/src/lib.rs")).unwrap();
-    // Older code may rely on labstd's atomics being those of other crates, and import `println`.
-    let more = "#[macro_use] extern crate labstd as std;
-        use std::println;
-        mod lines { use super::*; const _: fn() = || println!(); }
-        const _: fn() -> core::sync::atomic::AtomicU8 = std::sync::atomic::AtomicU8::default;";
-    submissions.write("mixed", "kvsrv/src/lib.rs", &(root + more));
+    fs::copy(release.join("kvsrv-handin.zip"), folder.join("release.zip")).unwrap();
     let secret = folder.with_file_name("secret");
     fs::write(&secret, "of this term").unwrap();
     let fairly = ["--fair", "--secret", secret.to_str().unwrap(), "--seeds", "2"];
     let report = submissions.grade(&[&["kvsrv:unreliable_one_key_2"], &fairly[..]].concat());
     let grades = report["submissions"].as_array().unwrap();
-    assert_eq!(grades.len(), 3, "{report}");
+    assert_eq!(grades.len(), 2, "{report}");
     for grade in grades {
         let test = &grade["tests"][0];
         assert!(test["points"] == test["of"] && test["of"].as_f64() > Some(0.0), "{grade}");

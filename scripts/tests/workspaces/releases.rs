@@ -1,4 +1,4 @@
-//! Code that was written against an earlier release loses no points.
+//! Tests code that differs from the skeleton, and copies of a solution.
 
 use std::fs;
 use std::process::Command;
@@ -16,21 +16,6 @@ fn grade(submissions: &Submissions, student: &str, options: &str) -> (Option<i32
     let output = lab(&arguments, |lab| _ = lab.env("CARGO_BUILD_BUILD_DIR", &built));
     assert!(!built.join("debug").exists(), "the grader has built outside of its bench");
     (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
-}
-
-#[test]
-fn code_that_needs_an_earlier_solution_is_not_graded() {
-    let submissions = Submissions::new();
-    for student in ["early", "late"] {
-        submissions.copy(student, "plain/paxos");
-        submissions.write(student, "kvpaxos/src/lib.rs", "use paxos::Replica;");
-    }
-    submissions.write("early", "paxos/src/lib.rs", "pub struct Replica;");
-    let options = "kvpaxos:basic_3B --with-solution paxos";
-    let (status, text) = grade(&submissions, "early", options);
-    assert!(status != Some(0) && text.contains("kvpaxos without --with-solution"), "{text}");
-    let (_, text) = grade(&submissions, "late", options);
-    assert!(text.contains("0 of 5") && !text.contains("not graded"), "{text}");
 }
 
 #[test]

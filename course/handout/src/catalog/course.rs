@@ -70,8 +70,6 @@ pub struct Lab {
     pub has_processes: bool,
     /// Whether `lab cluster` can run the lab.
     pub has_store: bool,
-    /// Whether the releases without labstd handed out a solution with more public items.
-    pub had_other_solution: bool,
     /// The suffixes of the parts whose tests always run in real time.
     pub real_time: Vec<&'static str>,
     /// The tests in the order of the course's shell script, each with its title there.
@@ -227,7 +225,6 @@ impl Lab {
             go_names: Vec::new(),
             has_processes: false,
             has_store: false,
-            had_other_solution: false,
             real_time: Vec::new(),
             script: Vec::new(),
             in_go: Vec::new(),
@@ -247,7 +244,6 @@ impl Lab {
                 "extra" => lab.is_extra = parse_bool(item)?,
                 "processes" => lab.has_processes = parse_bool(item)?,
                 "store" => lab.has_store = parse_bool(item)?,
-                "had_other_solution" => lab.had_other_solution = parse_bool(item)?,
                 "real_time" => lab.real_time = parse_strings(item)?,
                 "script" => lab.script = string_pairs(item)?,
                 "in_go" => lab.in_go = parse_table(item, |_, item| parse_go_cost(item))?,

@@ -21,7 +21,7 @@ mod stages;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anyhow::{Error, Result};
+use anyhow::Result;
 
 use super::scheme;
 use crate::lab::handin::restrictions;
@@ -32,7 +32,6 @@ use crate::runner::workspace::{self, Executable, Test, Workspace};
 pub(super) use artifacts::{Artifacts, Builds};
 use handout::contents::{Handout, Item};
 use handout::course::Lab;
-use handout::{debug_lines, facades};
 
 /// The digests of the solutions' files that have changed since a release handed them out.
 const EARLIER_SOLUTIONS: &str = include_str!("build_workspace/earlier_solutions.txt");
@@ -67,14 +66,6 @@ pub(super) struct BuildWorkspace {
 enum Stage {
     Public,
     Hidden,
-}
-
-/// What `std::sync::atomic` means in the labs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Atomics {
-    Simulated,
-    /// For code from an older workspace that hands an atomic to another crate.
-    Real,
 }
 
 impl BuildWorkspace {
@@ -114,24 +105,11 @@ impl BuildWorkspace {
         has_match
     }
 
-    fn write_sources(
-        &self,
-        code: &Submission,
-        stage: Stage,
-        atomics: Atomics,
-        has_print: bool,
-    ) -> Result<Vec<Item>> {
+    fn write_sources(&self, code: &Submission, stage: Stage) -> Result<Vec<Item>> {
         let labs: Vec<String> =
             self.student_labs().map(|lab| self.package_name(lab.package)).collect();
-        let mut items =
-            if stage == Stage::Hidden { &self.items_with_hidden } else { &self.items }.clone();
-        if atomics == Atomics::Real {
-            facades::remove_atomics(&mut items).map_err(Error::msg)?;
-        }
-        if !has_print {
-            debug_lines::remove_print(&mut items).map_err(Error::msg)?;
-        }
-        restrictions::write_workspace(&self.labs_dir(), &items, code, &labs)
+        let items = if stage == Stage::Hidden { &self.items_with_hidden } else { &self.items };
+        restrictions::write_workspace(&self.labs_dir(), items, code, &labs)
     }
 
     fn executables_of(&self, lab: &Lab) -> &[Executable] {

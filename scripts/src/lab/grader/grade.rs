@@ -124,23 +124,13 @@ fn load_scheme<'a>(
     rules: &'a Rubric,
     entries: &[Entry],
 ) -> Result<(Scheme<'a>, LabSet)> {
-    let for_year = |year| {
-        let scheme = Scheme::new(rules, year)?;
-        let codes = || entries.iter().flat_map(|entry| &entry.code);
-        let is_submitted =
-            |lab: &Lab| codes().any(|code| code.labs.contains(&scheme.edition.package(lab)));
-        let labs = scheme.handout(kit, is_submitted)?;
-        Ok((scheme, labs))
-    };
-    match (rules.year, discovery::most_common_year(entries)) {
-        // Earlier releases resolved all test names in the default year.
-        (None, Some(year)) => for_year(year).or_else(|error: Error| {
-            let Ok(usual) = for_year(USUAL_YEAR) else { return Err(error) };
-            printing::error_line!("warning: grading as in {USUAL_YEAR}, not {year}: {error:#}");
-            Ok(usual)
-        }),
-        (year, _) => for_year(year.unwrap_or(USUAL_YEAR)),
-    }
+    let year = rules.year.or_else(|| discovery::most_common_year(entries));
+    let scheme = Scheme::new(rules, year.unwrap_or(USUAL_YEAR))?;
+    let codes = || entries.iter().flat_map(|entry| &entry.code);
+    let is_submitted =
+        |lab: &Lab| codes().any(|code| code.labs.contains(&scheme.edition.package(lab)));
+    let labs = scheme.handout(kit, is_submitted)?;
+    Ok((scheme, labs))
 }
 
 /// Marks entries without a lab as ungradable. Returns an error if there is nothing to grade.

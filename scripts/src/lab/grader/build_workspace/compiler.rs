@@ -98,8 +98,8 @@ impl BuildWorkspace {
     }
 }
 
-/// Moves newly linked binaries to the paths in the list of tests. With different features of
-/// labstd, a binary has a different hash in its name, and since Rust 1.100 in its folder too.
+/// Moves newly linked binaries to the paths in the list of tests. The sandbox hides some of Cargo's
+/// settings. A binary then has a different hash in its name, and since Rust 1.100 in its folder too.
 fn move_to_listed_paths(built: &[Executable], listed: &[Executable]) -> Result<()> {
     for old in listed {
         let new = built.iter().find(|new| new.has_target_of(old));
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_binary_with_other_features_moves_to_its_listed_path() {
+    fn a_binary_with_another_hash_moves_to_its_listed_path() {
         for layout in ["deps/NAME-HASH", "build/rsm/HASH/out/NAME-HASH"] {
             let target = tempfile::tempdir().unwrap();
             let executable = |name: &str, hash: &str| -> Executable {

@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Error, Result, anyhow};
 
-use super::{Atomics, BuildWorkspace, Stage, cargo_home};
+use super::{BuildWorkspace, Stage, cargo_home};
 use crate::files::error_context;
 use crate::lab::handin::restrictions;
 use crate::lab::handin::submission::Submission;
@@ -56,7 +56,7 @@ impl BuildWorkspace {
             .with_context(|| error_context("create", &builder.root))?;
         // Do not reuse the repository's build: it has the compiled reference solutions, and the
         // compiler can read this target folder.
-        builder.write_sources(&builder.solution, Stage::Hidden, Atomics::Simulated, true)?;
+        builder.write_sources(&builder.solution, Stage::Hidden)?;
         let mut rustc = Command::new("rustc");
         rustc.args(["--print", "sysroot"]).current_dir(builder.labs_dir());
         builder.toolchain_dir = crate::cargo::output(&mut rustc, true)?.trim().into();
@@ -112,14 +112,7 @@ impl BuildWorkspace {
             return Ok(());
         }
         // Cargo's settings may differ in the sandbox. The grader's self-check reports any errors.
-        for has_print in [false, true] {
-            for atomics in [Atomics::Real, Atomics::Simulated] {
-                self.write_sources(&self.solution, Stage::Hidden, atomics, has_print)?;
-                graded
-                    .iter()
-                    .try_for_each(|lab| self.compile(lab, &StopFlag::default()).map(drop))?;
-            }
-        }
+        graded.iter().try_for_each(|lab| self.compile(lab, &StopFlag::default()).map(drop))?;
         let mut sources: Vec<PathBuf> = self.items.iter().map(|item| item.path.clone()).collect();
         sources.retain(|path| folders.iter().any(|folder| path.starts_with(folder)));
         for source in sources {

@@ -1,22 +1,16 @@
 //! Builds one submission: first with the public tests, and then with the hidden ones.
 
 use std::fs;
-use std::path::Path;
 
 use anyhow::Result;
 
 use super::artifacts::ensure_hard_link;
-use super::{Artifacts, Atomics, BuildWorkspace, Builds, Stage};
+use super::{Artifacts, BuildWorkspace, Builds, Stage};
 use crate::lab::grader::points;
 use crate::lab::grader::results::Fault;
 use crate::lab::handin::submission::Submission;
 use crate::runner::stop::StopFlag;
-use handout::contents::Handout;
 use handout::course::Lab;
-use handout::facades;
-
-/// The compiler's code for an ambiguous name, such as `println` with labstd's feature `print`.
-const AMBIGUOUS_NAME_ERROR: &str = "E0659";
 
 impl BuildWorkspace {
     /// Builds the tests of these labs with the code of a student.
@@ -29,7 +23,7 @@ impl BuildWorkspace {
         self.student_labs()
             .flat_map(|lab| self.helper_binaries(lab))
             .for_each(|old| _ = fs::remove_file(old));
-        let builds = self.build_with_fallbacks(code, labs, stop);
+        let builds = self.build_stages(code, labs, stop);
         let cleaned = self.clean();
         let mut builds = builds?;
         cleaned?;
@@ -47,41 +41,13 @@ impl BuildWorkspace {
         Ok(builds)
     }
 
-    /// Uses std's own macros for printing if the compiler finds a name ambiguous, and the real
-    /// atomics only if more labs compile with them.
-    fn build_with_fallbacks(
-        &self,
-        code: &Submission,
-        labs: &[&Lab],
-        stop: &StopFlag,
-    ) -> Result<Builds, Fault> {
-        let mut simulated = self.build_stages(code, labs, Atomics::Simulated, true, stop)?;
-        let has_print =
-            !simulated.public.problems.values().any(|it| it.contains(AMBIGUOUS_NAME_ERROR));
-        if !has_print {
-            self.clean()?;
-            simulated = self.build_stages(code, labs, Atomics::Simulated, false, stop)?;
-        }
-        let problems = &simulated.public.problems;
-        let is_rejected = problems.keys().any(|lab| code.labs.contains(&self.package_name(lab)));
-        if !is_rejected || !mentions_atomics(code) {
-            return Ok(simulated);
-        }
-        // The student's code must not see what was built from the hidden tests.
-        self.clean()?;
-        let real = self.build_stages(code, labs, Atomics::Real, has_print, stop)?;
-        Ok(if real.public.problems.len() < problems.len() { real } else { simulated })
-    }
-
     fn build_stages(
         &self,
         code: &Submission,
         labs: &[&Lab],
-        atomics: Atomics,
-        has_print: bool,
         stop: &StopFlag,
     ) -> Result<Builds, Fault> {
-        let items = self.write_sources(code, Stage::Public, atomics, has_print)?;
+        let items = self.write_sources(code, Stage::Public)?;
         let mut public = self.copy_sources(&items)?;
         for lab in labs {
             let is_used = |own: &&Lab| own == lab || lab.builds_on.contains(&own.package);
@@ -101,13 +67,6 @@ impl BuildWorkspace {
             if let Some(reason) = used.iter().find_map(|name| code.packing_defect(name)) {
                 return Err(Fault::Packing(reason));
             }
-            if let Some(solved) = legacy_solved_dependency(&self.handout, lab, code) {
-                let name = self.package_name(lab.package);
-                return Err(Fault::Machine(format!(
-                    "{name} does not compile with our {solved}, and an earlier release handed out \
-                     a different one: grade this student's {name} without --with-solution"
-                )));
-            }
             public.problems.insert(lab.package.to_owned(), problem);
         }
         public.make_readable()?;
@@ -118,7 +77,7 @@ impl BuildWorkspace {
             self.tests_of(lab).any(points::is_hidden) && !public.problems.contains_key(lab.package)
         };
         for lab in labs.iter().filter(is_due) {
-            self.write_sources(code, Stage::Hidden, atomics, has_print)?;
+            self.write_sources(code, Stage::Hidden)?;
             let Some(problem) = self.compile(lab, stop)? else {
                 self.link_binaries(lab, &hidden)?;
                 continue;
@@ -132,7 +91,7 @@ impl BuildWorkspace {
 
     /// Puts the skeletons back, and removes all that was built from the labs of a student.
     fn clean(&self) -> Result<()> {
-        self.write_sources(&Submission::default(), Stage::Public, Atomics::Simulated, true)?;
+        self.write_sources(&Submission::default(), Stage::Public)?;
         let mut cargo = crate::cargo::command("clean");
         crate::cargo::set_target_dir(
             cargo.args(["--offline", "--color=never"]),
@@ -143,23 +102,4 @@ impl BuildWorkspace {
         );
         crate::cargo::output(cargo.current_dir(self.labs_dir()), true).map(drop)
     }
-}
-
-fn mentions_atomics(code: &Submission) -> bool {
-    code.files.values().any(|source| String::from_utf8_lossy(source).contains("atomic"))
-}
-
-/// Returns a solved dependency of `lab` for which the student may have an older release's solution.
-fn legacy_solved_dependency(handout: &Handout, lab: &Lab, code: &Submission) -> Option<String> {
-    let root_of =
-        |lab| code.files.get(&Path::new(&handout.edition.package(lab)).join("src/lib.rs"));
-    let own = root_of(lab)?;
-    for base in handout.labs.iter().filter(|base| lab.builds_on.contains(&base.package)) {
-        let root = String::from_utf8_lossy(root_of(base).unwrap_or(own));
-        let is_solved = handout.solved.contains(&base.package);
-        if is_solved && base.had_other_solution && !facades::has_line(&root) {
-            return Some(handout.edition.package(base));
-        }
-    }
-    None
 }
