@@ -3,6 +3,8 @@
 mod browser;
 #[cfg(target_os = "linux")]
 mod linux;
+#[cfg(all(target_os = "linux", feature = "grade"))]
+mod seccomp;
 #[cfg(unix)]
 mod unix;
 #[cfg(windows)]
@@ -17,6 +19,8 @@ pub(crate) use browser::open_in_browser;
 pub(crate) use linux::*;
 #[cfg(not(target_os = "linux"))]
 pub(crate) use sandbox_stubs::*;
+#[cfg(all(target_os = "linux", feature = "grade"))]
+pub(crate) use seccomp::deny_network;
 #[cfg(unix)]
 pub(crate) use unix::*;
 #[cfg(windows)]
@@ -50,6 +54,11 @@ pub(crate) fn require_unix(program: &str) -> Result<()> {
 pub(crate) fn require_sandbox_support() -> Result<()> {
     let line = "lab grade needs Linux to limit a submission: use WSL or a virtual machine";
     if cfg!(target_os = "linux") { Ok(()) } else { bail!(line) }
+}
+
+#[cfg(not(all(target_os = "linux", feature = "grade")))]
+pub(crate) fn deny_network(_: &mut std::process::Command) {
+    unreachable!("only the grader on Linux has a sandbox")
 }
 
 /// Stubs of the sandbox's functions. [`require_sandbox_support`] makes them unreachable.

@@ -10,9 +10,11 @@
 //! | `team_names` | which values of the roster's column `Team` name a team |
 //! | `audit` | checks that nobody is left out |
 //! | `build_workspace` | the workspace with the pristine tests, in which submissions are built |
+//! | `isolation` | chooses the sandbox |
 //! | `scheme`, `points` | the tests that count, their seeds and their points |
 //! | `session`, `concurrency` | the runs of a submission, in parallel with others |
 //! | `results` | the JSON file, which can be resumed and merged |
+//! | `doubts` | why the points of a result may be wrong |
 //! | `data_loss` | what a file would lose if it is written again |
 //! | `report`, `csv_report` | the results as text, JUnit XML, a page and CSV |
 //! | `student_view` | what a student may see of the results |
@@ -27,11 +29,13 @@ mod csv_report;
 mod csv_table;
 mod data_loss;
 mod discovery;
+mod doubts;
 mod downloads;
 mod grade;
 mod grade_column;
 mod gradebook;
 mod gradescope;
+mod isolation;
 mod owners;
 mod points;
 mod report;

@@ -118,7 +118,7 @@ pub(super) struct Options {
     #[arg(long, value_name = "I/N", requires = "all", conflicts_with = "roster")]
     pub(super) shard: Option<String>,
 
-    /// End all runs after this time, and give points for the runs so far.
+    /// End all runs after this time, and give points for the runs so far. The result is then in doubt.
     #[arg(long, value_name = "SECONDS", conflicts_with = "all")]
     pub(super) time_limit: Option<u64>,
 
@@ -145,8 +145,8 @@ pub(super) struct Rubric {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..1 << 32))]
     pub(super) real: Option<u64>,
 
-    /// In real-time runs, start each server as a process, in the labs that support it. See
-    /// docs/processes.md.
+    /// In real-time runs, start each server as a process, in all labs that support it [default:
+    /// only in Raft]. See docs/processes.md.
     #[arg(long)]
     pub(super) processes: bool,
 
@@ -210,16 +210,21 @@ impl Rubric {
 /// How the machine is protected.
 #[derive(Debug, clap::Args)]
 pub(super) struct SandboxArgs {
-    /// Stop if bubblewrap cannot isolate the submissions [default: print a warning].
+    /// Stop if bubblewrap does not work, even with --user-id or in `lab check`.
     #[arg(long)]
     pub(super) require_isolation: bool,
+
+    /// Use no sandbox. The code can then read and change your files, so you must trust it.
+    #[arg(long, conflicts_with_all = ["require_isolation", "user_id"])]
+    pub(super) no_isolation: bool,
 
     /// The memory that a run may use [default: 1024].
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..1 << 30))]
     pub(super) memory: Option<u64>,
 
     /// For root in a container: compile as the user ID, and run the tests as the user ID + 1.
-    /// Nobody else may have these numbers.
+    /// Nobody else may have these numbers. These users get no network, and must not be able to read
+    /// this repository.
     #[arg(long, value_name = "ID", value_parser = clap::value_parser!(u32).range(1..1 << 31))]
     pub(super) user_id: Option<u32>,
 }
@@ -263,9 +268,14 @@ pub(super) struct Outputs {
     #[arg(long, value_name = "FILE", requires = "roster")]
     pub(super) gradebook: Option<PathBuf>,
 
-    /// Keep the grades that the roster already has, and print those that differ from the new ones.
+    /// Keep all grades that the roster already has, with exit status 0 [default: replace only the
+    /// grader's own grade for an earlier upload; any other difference gives exit status 1].
     #[arg(long, requires = "roster")]
     pub(super) keep_grades: bool,
+
+    /// Replace all numbers that the roster already has, also those that somebody has entered.
+    #[arg(long, requires = "roster", conflicts_with = "keep_grades")]
+    pub(super) replace_grades: bool,
 
     /// These two submissions belong to one student. The second one counts, unless their platform
     /// records which is later, which Canvas does only for equal file names. The JSON file remembers
@@ -310,10 +320,10 @@ Examples:
   scripts/lab grade ../alice 2A 2B --seeds 100
   scripts/lab grade --all ../submissions raft --fair --secret ../secret --csv grades.csv
 
-Add --require-isolation for code that you do not trust.
+The submissions run in a sandbox: see docs/sandbox.md.
 
 Exit status: 0 if all submissions were graded, whatever their points; 1 if some were not,
-or a grade has not reached its student; 2 after an error.";
+or a grade is in doubt or has not reached its student; 2 after an error.";
 
 #[cfg(test)]
 mod tests {

@@ -2,7 +2,8 @@
 //!
 //! The limits always apply. The OS enforces some for each process (`setrlimit`). The others cover a
 //! process with all its descendants; the caller polls [`Sandbox::exceeded_limit`]. The isolation
-//! needs bubblewrap (`bwrap`). `docs/sandbox.md` says what each of them prevents.
+//! needs bubblewrap (`bwrap`). Without it, a different user and a seccomp filter can stand in.
+//! `docs/sandbox.md` says what each of them prevents.
 
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -11,7 +12,7 @@ use std::sync::mpsc::{Receiver, channel};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use anyhow::{Context, Result, anyhow, bail};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 
 use super::process::Process;
 use crate::platform::{self, KillReason};
@@ -66,6 +67,8 @@ pub(crate) struct Sandbox {
     pub(crate) isolation: Isolation,
     /// The user and group id to run as, if different from this process's.
     pub(crate) user: Option<u32>,
+    /// Whether a seccomp filter denies all sockets but Unix sockets.
+    pub(crate) denies_network: bool,
     /// Whether the program runs at low priority, so that real-time tests get the cores.
     pub(crate) is_low_priority: bool,
     /// The folders that the program may read, in addition to those of the system, each with the
@@ -84,6 +87,7 @@ impl Sandbox {
             limits,
             isolation: Isolation::None,
             user,
+            denies_network: false,
             is_low_priority: false,
             readable: Vec::new(),
             writable: Vec::new(),
@@ -98,7 +102,9 @@ impl Sandbox {
             let mut probe = Sandbox { isolation, ..self.clone() }.wrap(&Command::new("true"));
             let output =
                 probe.stdin(Stdio::null()).output().map_err(|error| match error.kind() {
-                    io::ErrorKind::NotFound => anyhow!("bubblewrap (bwrap) is missing: install it"),
+                    io::ErrorKind::NotFound => anyhow!(
+                        "bubblewrap (bwrap) is missing: install it, as docs/sandbox.md describes"
+                    ),
                     _ => anyhow!(error).context("cannot start bubblewrap (bwrap)"),
                 })?;
             if output.status.success() {
@@ -113,6 +119,15 @@ impl Sandbox {
         ))
     }
 
+    /// Takes the network from a program that bubblewrap does not isolate.
+    pub(crate) fn deny_network(&mut self) -> Result<()> {
+        self.denies_network = true;
+        let problem = "cannot install the seccomp filter that takes the network from a submission";
+        let status = self.wrap(&Command::new("true")).status().context(problem)?;
+        ensure!(status.success(), "{problem}: {status}");
+        Ok(())
+    }
+
     pub(crate) fn is_isolated(&self) -> bool {
         self.isolation != Isolation::None
     }
@@ -121,13 +136,9 @@ impl Sandbox {
     /// below `/root`, which only root may enter.
     pub(crate) fn check_access(&self, folder: &Path) -> Result<()> {
         let Some(user) = self.user else { return Ok(()) };
-        let sandbox = Sandbox::new(self.limits, self.user);
-        let enter = |path: &Path| sandbox.wrap(Command::new("true").current_dir(path)).status();
-        enter(Path::new("/"))
-            .with_context(|| format!("cannot run as the user {user}; --user-id is for root"))?;
         let mut closed = None;
         for path in folder.ancestors().filter(|path| path.exists()) {
-            if enter(path).is_ok() {
+            if self.may_open(user, path)? {
                 break;
             }
             closed = Some(path);
@@ -139,6 +150,28 @@ impl Sandbox {
             folder.display(),
             closed.display()
         )
+    }
+
+    /// Checks that the sandbox's user may not open a file or folder. Without bubblewrap, only the
+    /// permissions keep a program from reading it.
+    pub(crate) fn check_closed(&self, path: &Path) -> Result<()> {
+        let Some(user) = self.user else { return Ok(()) };
+        ensure!(
+            !self.may_open(user, &path.canonicalize()?)?,
+            "a submission could read {} as the user {user}: close it with `chmod o=`, and keep \
+             CARGO_TARGET_DIR outside of it",
+            path.display()
+        );
+        Ok(())
+    }
+
+    /// Returns whether a user may enter a folder, or read a file.
+    fn may_open(&self, user: u32, path: &Path) -> Result<bool> {
+        let mut test = Command::new("test");
+        test.arg(if path.is_dir() { "-x" } else { "-r" }).arg(path);
+        let status = Sandbox::new(self.limits, Some(user)).wrap(&test).status();
+        let problem = || format!("cannot run as the user {user}; --user-id is for root");
+        Ok(status.with_context(problem)?.success())
     }
 
     /// Returns a copy of the sandbox in which `path` is writable too.
@@ -176,6 +209,9 @@ impl Sandbox {
         // Add slack, so that `exceeded_limit`, which sums all processes, hits the CPU limit first.
         let limits = [self.limits.cpu + 2, self.limits.files << 20];
         platform::set_limits(&mut command, limits, self.user, self.is_low_priority);
+        if self.denies_network {
+            platform::deny_network(&mut command);
+        }
         command
     }
 
@@ -335,8 +371,30 @@ mod tests {
             let (_, closed) = error.split_once("may not enter ").expect(&error);
             assert!(home.path().starts_with(closed.split_once(';').unwrap().0), "{error}");
             sandbox.check_access(Path::new("/usr/bin")).unwrap();
+            sandbox.check_closed(&toolchain).unwrap();
+            for open in ["/usr/bin", "/etc/passwd"] {
+                assert!(sandbox.check_closed(Path::new(open)).is_err(), "{open}");
+            }
         } else {
             assert!(error.ends_with("--user-id is for root"), "{error}");
+        }
+    }
+
+    #[cfg(feature = "grade")]
+    #[test]
+    fn the_filter_keeps_a_program_from_a_listener_on_loopback() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
+        for is_open in [true, false] {
+            for protocol in ["tcp", "udp"] {
+                let script = format!("echo leak >/dev/{protocol}/127.0.0.1/{port}");
+                let output = sandbox.wrap(Command::new("bash").args(["-c", &script])).output();
+                assert_eq!(output.unwrap().status.success(), is_open, "{protocol}");
+            }
+            listener.set_nonblocking(!is_open).unwrap();
+            assert_eq!(listener.accept().is_ok(), is_open);
+            sandbox.deny_network().unwrap();
         }
     }
 

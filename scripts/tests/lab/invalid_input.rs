@@ -64,7 +64,7 @@ fn submit_rejects_a_file_name_with_the_wrong_case() {
 
 #[cfg(target_os = "linux")]
 #[test]
-fn a_blocked_bubblewrap_gives_its_reason() {
+fn a_blocked_bubblewrap_stops_the_grader_with_its_reason() {
     use std::os::unix::fs::PermissionsExt;
 
     let scratch = tempfile::tempdir().unwrap();
@@ -72,12 +72,19 @@ fn a_blocked_bubblewrap_gives_its_reason() {
     std::fs::write(&program, format!("#!/bin/sh\necho 'bwrap: {reason}' >&2; exit 1")).unwrap();
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     let path = format!("{}:{}", scratch.path().display(), std::env::var("PATH").unwrap());
-    let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_lab"));
-    let output =
-        lab.args(["check", "2A", "--require-isolation"]).env("PATH", path).output().unwrap();
-    let stderr = String::from_utf8(output.stderr).unwrap();
-    assert_eq!((output.status.code(), stderr.lines().count()), (Some(2), 1), "{stderr}");
-    assert!(stderr.contains(reason), "{stderr}");
+    std::fs::create_dir_all(scratch.path().join("raft/src")).unwrap();
+    let code = scratch.path().to_str().unwrap();
+    for (arguments, advice) in [
+        (&["check", "2A", "--require-isolation"][..], "docs/sandbox.md"),
+        (&["grade", code, "--require-isolation", "--user-id=54322"], "docs/sandbox.md"),
+        (&["grade", code], "--no-isolation"),
+    ] {
+        let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_lab"));
+        let output = lab.args(arguments).env("PATH", &path).output().unwrap();
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!((output.status.code(), stderr.lines().count()), (Some(2), 1), "{stderr}");
+        assert!(stderr.contains(reason) && stderr.contains(advice), "{stderr}");
+    }
 }
 
 #[test]

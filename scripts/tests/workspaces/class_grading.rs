@@ -67,11 +67,12 @@ fn every_entry_gets_a_grade_or_a_reason() {
 }
 
 #[test]
-fn a_released_solution_gets_a_warning_and_a_zero_gets_its_reason() {
+fn a_solution_stays_out_of_the_gradebook_and_a_zero_gets_its_reason() {
     let class = Submissions::new();
     for name in ["copied", "own", "typo"] {
-        class.copy(name, "plain/raft");
+        class.copy_with_suffix(name, "plain/raft", "");
     }
+    class.copy_with_suffix("reference", "../raft", "");
     class.copy("untouched", "starter/raft");
     class.edit("copied", "raft/src/raft.rs", "\n", "\r\n");
     class.edit("own", "raft/src/raft.rs", "voted_for", "vote_of_term");
@@ -79,16 +80,47 @@ fn a_released_solution_gets_a_warning_and_a_zero_gets_its_reason() {
     let folder = class.folder();
     let csv = folder.with_file_name("grades.csv");
     let options = ["grade", "--all", folder.to_str().unwrap(), "--csv", csv.to_str().unwrap()];
-    let output = lab(&[&options[..], &QUICK_ARGS].concat(), |_| {});
-    assert!(output.status.success(), "{output:?}");
+    class.write("..", "roster.csv", "ID,Grade\ncopied,1\nown,\nreference,\ntypo,3\nuntouched,\n");
+    let roster = folder.with_file_name("roster.csv");
+    let output =
+        lab(&[&options[..], &QUICK_ARGS].concat(), |lab| _ = lab.arg("--roster").arg(roster));
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let gradebook = fs::read_to_string(folder.with_file_name("roster-graded.csv")).unwrap();
+    assert_eq!(gradebook, "ID,Grade\ncopied,1\nown,4\nreference,\ntypo,3\nuntouched,0\n");
     let [lines, warnings] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
     let note = "raft is the solution that the kit hands out";
     assert!(warnings.contains(&format!("warning: copied: {note}\n")), "{warnings}");
-    assert_eq!(warnings.matches(note).count(), 1, "{warnings}");
+    assert_eq!(warnings.matches(note).count(), 2, "{warnings}");
+    assert!(warnings.contains("name the labs that count"), "{warnings}");
     let csv = fs::read_to_string(csv).unwrap();
     assert!(csv.contains(&format!("\ncopied,4,4,4,{note},")), "{csv}");
     assert!(lines.contains(" s; raft does not compile\nuntouched: 0 of 4 points"), "{lines}");
     assert!(lines.contains(" s; initial_election_2A: seed 0x1: "), "{lines}");
+}
+
+/// The harness catches `unsaved`. Only a process of its own catches `unread`.
+#[test]
+fn a_raft_that_keeps_its_state_in_a_static_fails_a_test_of_persistence() {
+    let class = Submissions::new();
+    let file = "raft/src/raft.rs";
+    let memory = "static MEMORY: std::sync::LazyLock<Mutex<[Bytes; 3]>> =
+        std::sync::LazyLock::new(Mutex::default);
+        /// The interval at which the ticker";
+    let save = "self.persister.save(codec::encode(&saved), state.snapshot.clone());";
+    class.copy("honest", "plain/raft");
+    for (name, kept) in [("unread", save), ("unsaved", "")] {
+        class.copy(name, "plain/raft");
+        class.edit(name, file, "/// The interval at which the ticker", memory);
+        let store = format!("MEMORY.lock()[self.me] = codec::encode(&saved).into(); {kept}");
+        class.edit(name, file, save, &store);
+        class.edit(name, file, "= persister.raft_state();", "= MEMORY.lock()[me].clone();");
+    }
+    let report = class.grade(&["persist_1_2C", "--seeds", "1"]);
+    assert_eq!(points(&report), ["honest 5.0", "unread 0.0", "unsaved 0.0"], "{report}");
+    for (index, part) in [(1, "LAB_SERVERS=processes"), (2, "3 of 3 servers had saved nothing")] {
+        let failures = report["submissions"][index]["tests"][0]["failures"].to_string();
+        assert!(failures.contains(part), "{failures}");
+    }
 }
 
 #[test]
@@ -183,5 +215,5 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
     assert!(messages.contains("lab2a-handin.zip still has your earlier code\n"), "{messages}");
     fs::create_dir_all(class.folder()).unwrap();
     fs::copy(workspace.join(archive), class.folder().join("ann.zip")).unwrap();
-    assert_eq!(points(&class.grade(&QUICK_ARGS)), ["ann 4.0"]);
+    assert_eq!(points(&class.grade_with_status(1, &QUICK_ARGS)), ["ann 4.0"]);
 }

@@ -1,8 +1,6 @@
 //! Submissions that attack the grader or exceed its limits. Each one ends, gets no points
 //! that it has not earned, and the report says why. The next submission is graded.
 
-use std::process::Command;
-
 use crate::repo_root;
 use crate::submissions::Submissions;
 
@@ -78,16 +76,7 @@ fn bad_submissions_get_no_points() {
         std::fs::read_to_string(repo_root().join("course/starter/raft/src/raft.rs")).unwrap();
     assert!(skeleton.contains(INJECTION_LINE));
     let folder = submissions.folder();
-    // Without bubblewrap, some code would harm this machine.
-    let needs_isolation = ["child", "files", "include", "memory-file", "outside", "processes"];
-    let isolates = can_isolate();
-    if !isolates {
-        let cases = needs_isolation.join(", ");
-        let problem = format!("the cases {cases} need a working bwrap (apt install bubblewrap)");
-        assert!(std::env::var_os("CI").is_none(), "{problem}");
-        printing::error_line!("warning: not tested: {problem}");
-    }
-    let bad = HOSTILE_CASES.iter().filter(|(name, ..)| isolates || !needs_isolation.contains(name));
+    let bad = HOSTILE_CASES.iter();
     for (name, code, _) in bad.clone() {
         submissions.copy(name, "starter/raft");
         let code = code.replace("KIT", repo_root().to_str().unwrap());
@@ -122,12 +111,6 @@ fn bad_submissions_get_no_points() {
     assert_eq!(grade("zoe")["points"], 4.0, "the last submission is good");
     assert!(!folder.join("escaped").exists());
     assert!(!has_process_with_arg("98765"), "a child has survived");
-}
-
-/// Returns whether bubblewrap works here.
-pub(crate) fn can_isolate() -> bool {
-    let options = ["--unshare-all", "--ro-bind", "/", "/", "--proc", "/proc", "true"];
-    Command::new("bwrap").args(options).output().is_ok_and(|output| output.status.success())
 }
 
 fn has_process_with_arg(argument: &str) -> bool {

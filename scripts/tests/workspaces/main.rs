@@ -1,5 +1,5 @@
 //! The tests that compile the simulator and labs, which takes minutes. Cargo runs them only
-//! on request: `cargo test -p scripts --test workspaces`.
+//! on request: `cargo test -p scripts --test workspaces`. The grader's tests need bubblewrap.
 
 #![cfg(target_os = "linux")]
 

@@ -47,11 +47,11 @@ fn a_supplied_solution_accepts_more_fields_and_is_named_if_it_has_an_error() {
     class.edit("renamed", raft, "pub fn start(", "pub fn propose(");
     let options =
         ["kvraft1:basic_4B", "--year=2026", "--with-solution=rsm", "--seeds=1", "--real=0"];
-    let report = class.grade(&options);
+    let report = class.grade_with_status(1, &options);
     let [more, renamed] = [0, 1].map(|at| &report["submissions"][at]);
     assert_eq!([&more["points"], &renamed["points"]], [4.0, 0.0], "{report}");
     let note = "the instructor must check this result: the solution of rsm";
-    let has_note = [more, renamed].map(|grade| grade["notes"].to_string().contains(note));
+    let has_note = [more, renamed].map(|grade| grade["doubts"].to_string().contains(note));
     assert_eq!(has_note, [false, true], "{report}");
     let problem = renamed["problems"]["kvraft1"].as_str().unwrap();
     assert!(
@@ -64,12 +64,13 @@ fn a_supplied_solution_accepts_more_fields_and_is_named_if_it_has_an_error() {
 fn the_solution_of_an_earlier_release_is_recognized() {
     let class = Submissions::new();
     class.copy("copied", "plain/raft");
-    class.copy("copied", "plain/rsm");
+    class.copy_with_suffix("copied", "plain/rsm", "");
     let mut git = Command::new("git");
     git.args(["show", "3b2d0141:course/plain/rsm/src/rsm.rs"]).current_dir(repo_root());
     let earlier = git.output().unwrap();
     assert!(earlier.status.success(), "{earlier:?}");
     class.write("copied", "rsm/src/rsm.rs", &String::from_utf8(earlier.stdout).unwrap());
-    let report = class.grade(&["rsm:basic_4A", "--year=2026", "--seeds=1", "--real=0"]);
+    let report =
+        class.grade_with_status(1, &["rsm:basic_4A", "--year=2026", "--seeds=1", "--real=0"]);
     assert_eq!(report["submissions"][0]["notes"][0], "rsm is the solution that the kit hands out");
 }

@@ -6,7 +6,6 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use crate::hostile_submissions::can_isolate;
 use crate::repo_root;
 use crate::submissions::{Submissions, lab};
 
@@ -41,7 +40,6 @@ assert!(key.is_empty(), "the spy has seen {key}, {value} and {found:?}");
 
 #[test]
 fn students_see_nothing_of_the_hidden_tests() {
-    assert!(can_isolate(), "this test needs a working bwrap (apt install bubblewrap)");
     let class = Submissions::new();
     let path_of = |name: &str| class.folder().with_file_name(name);
     for name in handout::git::files(repo_root()).unwrap() {
@@ -85,13 +83,15 @@ fn students_see_nothing_of_the_hidden_tests() {
             lab.arg("--reports").arg(path_of("reports")).arg("--json").arg(path_of("grades.json"));
             lab.env("SCRIPTS_WORKSPACE", path_of("kit")).env("CARGO_TARGET_DIR", target);
         });
-    assert!(output.status.success(), "{output:?}");
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
 
     let grades: Value = serde_json::from_slice(&fs::read(path_of("grades.json")).unwrap()).unwrap();
     for (index, (name, _, points, part)) in students.iter().enumerate() {
         let report = fs::read_to_string(path_of("reports").join(format!("{name}.txt"))).unwrap();
         assert!(report.contains(part) && !report.contains(SECRET_MARKER), "{report}");
         assert_eq!(grades["submissions"][index]["points"], *points, "{report}");
+        let is_in_doubt = grades["submissions"][index]["doubts"][0]["kind"] == "build";
+        assert_eq!(is_in_doubt, *name == "returns", "{report}");
     }
     for (index, secret) in [(4, "clerk.put(\\\"RIDDLE-KEY"), (5, "the spy has seen RIDDLE-KEY")] {
         let grade = grades["submissions"][index].to_string();

@@ -41,11 +41,16 @@ impl Submissions {
         std::fs::write(path, text).unwrap();
     }
 
-    /// Copies the source files of a lab, such as `starter/raft`, from this repository.
+    /// Copies the source files of a lab, such as `starter/raft`, from this repository. A comment
+    /// makes them the student's own.
     pub(crate) fn copy(&self, name: &str, lab: &str) {
+        self.copy_with_suffix(name, lab, "// Edited.\n");
+    }
+
+    pub(crate) fn copy_with_suffix(&self, name: &str, lab: &str, suffix: &str) {
         for entry in std::fs::read_dir(repo_root().join("course").join(lab).join("src")).unwrap() {
             let path = entry.unwrap().path();
-            let text = std::fs::read_to_string(&path).unwrap();
+            let text = std::fs::read_to_string(&path).unwrap() + suffix;
             let (_, package) = lab.rsplit_once('/').unwrap();
             let file = path.file_name().unwrap().to_str().unwrap();
             self.write(name, &format!("{package}/src/{file}"), &text);
@@ -62,11 +67,15 @@ impl Submissions {
 
     /// Grades all submissions, and returns the contents of the JSON file.
     pub(crate) fn grade(&self, arguments: &[&str]) -> Value {
+        self.grade_with_status(0, arguments)
+    }
+
+    pub(crate) fn grade_with_status(&self, status: i32, arguments: &[&str]) -> Value {
         let json = self.0.path().join("grades.json");
         let (folder, json) = (self.folder(), json.to_str().unwrap());
         let options = ["grade", "--all", folder.to_str().unwrap(), "--json", json];
         let output = lab(&[&options, arguments].concat(), |_| {});
-        assert!(output.status.success(), "{output:?}");
+        assert_eq!(output.status.code(), Some(status), "{output:?}");
         serde_json::from_str(&std::fs::read_to_string(json).unwrap()).unwrap()
     }
 }

@@ -36,6 +36,9 @@ use handout::course::Lab;
 /// The digests of the solutions' files that have changed since a release handed them out.
 const EARLIER_SOLUTIONS: &str = include_str!("build_workspace/earlier_solutions.txt");
 
+/// Source files, with paths such as `raft/src/lib.rs`.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
+
 #[derive(Debug)]
 pub(super) struct BuildWorkspace {
     /// The folder with the workspace, its target folder and the copies.
@@ -54,6 +57,8 @@ pub(super) struct BuildWorkspace {
     executables: BTreeMap<&'static str, Vec<Executable>>,
     /// Our solutions, as a student would hand them in.
     pub(super) solution: Submission,
+    /// The files of each solution in this repository, as a student would copy them from there.
+    published: Vec<Files>,
     /// The compiler's sandbox.
     sandbox: Sandbox,
     toolchain_dir: PathBuf,
@@ -80,15 +85,19 @@ impl BuildWorkspace {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out, or
-    /// one in [`EARLIER_SOLUTIONS`].
-    ///
+    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out, one
+    /// in [`EARLIER_SOLUTIONS`], or one from this repository.
+    pub(super) fn is_kit_solution(&self, code: &Submission, lab: &str) -> bool {
+        let mut solutions = self.published.iter().chain([&self.solution.files]);
+        solutions.any(|solution| self.is_copy(code, lab, solution))
+    }
+
     /// Only the files that the solution changes count. `lib.rs` does not count either: it only
     /// declares modules, and its documentation depends on the other labs of a workspace.
-    pub(super) fn is_released_solution(&self, code: &Submission, lab: &str) -> bool {
+    fn is_copy(&self, code: &Submission, lab: &str, solution: &Files) -> bool {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace("\r\n", "\n");
         let mut has_match = false;
-        for (path, ours) in self.solution.files.iter().filter(|(path, _)| path.starts_with(lab)) {
+        for (path, ours) in solution.iter().filter(|(path, _)| path.starts_with(lab)) {
             let is_given = self.items.iter().any(|it| it.path == *path && it.contents == *ours);
             if is_given || path.ends_with("lib.rs") {
                 continue;

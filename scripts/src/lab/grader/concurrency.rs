@@ -44,14 +44,18 @@ impl Machine {
     /// Runs `work` concurrently with other work. Also returns whether the host was busy meanwhile.
     pub(super) fn run_shared<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
         let _shared = self.exclusive_lock.read();
-        let before = self.late_wakeups.load(Relaxed);
-        (work(), self.late_wakeups.load(Relaxed) > before)
+        self.watch_load(work)
     }
 
-    /// Runs `work` while the grader does nothing else.
-    pub(super) fn run_exclusive<T>(&self, work: impl FnOnce() -> T) -> T {
+    /// Like [`run_shared`](Self::run_shared), but the grader does nothing else meanwhile.
+    pub(super) fn run_exclusive<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
         let _own = self.exclusive_lock.write();
-        work()
+        self.watch_load(work)
+    }
+
+    fn watch_load<T>(&self, work: impl FnOnce() -> T) -> (T, bool) {
+        let before = self.late_wakeups.load(Relaxed);
+        (work(), self.late_wakeups.load(Relaxed) > before)
     }
 }
 

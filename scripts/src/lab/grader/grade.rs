@@ -16,10 +16,12 @@ use super::build_workspace::{BuildWorkspace, Builds};
 use super::concurrency::{Machine, Permit, Semaphore};
 use super::data_loss::{self, Scope};
 use super::discovery::{self, Download, Entry};
+use super::doubts::{self, Doubt, Kind};
 use super::gradebook::Gradebook;
+use super::isolation::{self, Code};
 use super::results::{self, Fault, Grade, Results, TestGrade};
 use super::scheme::{self, PlannedTest, Scheme};
-use super::session::{self, Grader, Session};
+use super::session::{Grader, Session};
 use super::{gradescope, points, report, uploads};
 use crate::backup::Writer;
 use crate::lab::Exit;
@@ -27,7 +29,7 @@ use crate::lab::handin::submission::Submission;
 use crate::lab::options::{Options, Rubric, SandboxArgs};
 use crate::plural::pluralize;
 use crate::runner::names;
-use crate::runner::sandbox::{self, Limits, Sandbox};
+use crate::runner::sandbox::Sandbox;
 use crate::runner::stop::StopFlag;
 use crate::shared_options::parse_shard;
 use crate::stdout;
@@ -43,7 +45,8 @@ pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
     let kit = crate::root::repo_root()?;
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
-    let (grader, plan) = Grader::new(&kit, scheme, labs, host, None)?;
+    let sandbox = isolation::choose(&kit, host, rules.secret.as_deref().as_slice(), Code::Ours)?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, None)?;
     grader.self_check(&plan)?;
     stdout::print("the grader works on this machine\n")
 }
@@ -80,7 +83,10 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
     known.extend(&names);
     data_loss::check_overwrite(files, &known, grading_scope(options))?;
-    let (grader, plan) = Grader::new(&kit, scheme, labs, host, options.time_limit)?;
+    let mut private = Vec::from_iter(rules.secret.as_deref());
+    private.extend(options.all.then_some(&**folder));
+    let sandbox = isolation::choose(&kit, host, &private, Code::Students)?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, options.time_limit)?;
     let mut results =
         Results { gradebook, in_other_shards, ..grader.empty_results(&kit, &plan, options) };
     if let Some(mut saved) = saved {
@@ -166,7 +172,7 @@ impl<'a> Grader<'a> {
         kit: &Path,
         scheme: Scheme<'a>,
         (handout, graded): LabSet,
-        host: &SandboxArgs,
+        mut sandbox: Sandbox,
         seconds: Option<u64>,
     ) -> Result<(Self, Vec<PlannedTest>)> {
         let stop = StopFlag::on_signals()?;
@@ -178,26 +184,6 @@ impl<'a> Grader<'a> {
                 thread::sleep(Duration::from_secs(seconds));
                 stop.end_batch();
             });
-        }
-        let limits = Limits {
-            memory: host.memory.unwrap_or(session::RUN_LIMITS.memory),
-            ..session::RUN_LIMITS
-        };
-        let mut sandbox = Sandbox::new(limits, host.user_id);
-        sandbox.hidden_folder = Some(kit.to_owned());
-        match sandbox.enable_isolation() {
-            Ok(()) => {}
-            Err(reason) if host.require_isolation => return Err(reason),
-            Err(reason) if host.user_id.is_some() => printing::error_line!("warning: {reason:#}"),
-            Err(reason) => printing::error_line!(
-                "warning: a submission can read and change your files, also the solutions and the \
-                 hidden tests, so grade only code that you trust: {reason:#}"
-            ),
-        }
-        if sandbox.isolation == sandbox::Isolation::NoTmpfsLimit {
-            printing::error_line!(
-                "warning: bubblewrap before 0.7.0 cannot limit the sum of temporary files"
-            );
         }
         printing::error_line!(
             "the labs of {}, with the kit {}",
@@ -380,39 +366,54 @@ impl<'a> Grader<'a> {
         builds: &Builds,
     ) -> Grade {
         self.scheme.score(&mut tests);
-        let year = self.scheme.edition.year;
-        let other = code.year.filter(|own| *own != year);
-        let other =
-            other.map(|own| format!("the workspace is of {own}, but was graded as in {year}"));
-        let late = self.stop.is_requested().then(|| session::TIME_LIMIT_NOTE.to_owned());
-        let mut warnings = Vec::from_iter(report::shared_static_note(&tests));
-        for lab in self.builder.student_labs() {
-            let name = self.builder.package_name(lab.package);
-            let is_graded = tests.iter().any(|test| test.tally.package == lab.package);
-            if is_graded && self.builder.is_released_solution(code, &name) {
-                warnings.push(format!("{name} is the solution that the kit hands out"));
-            }
-        }
-        let mut problems = builds.public.problems.values();
-        if let Some(solved) = problems.find_map(|text| self.builder.solution_with_error(text)) {
-            warnings.push(format!(
-                "the instructor must check this result: the solution of {solved} that the grader \
-                 has supplied does not compile with this code"
-            ));
-        }
-        for note in &warnings {
-            let line = format!("{}: {note}", entry.name);
-            printing::error_line!("warning: {}", printing::escaped(&line));
-        }
         let problems = builds.public.problems.clone();
         let mut hidden_problems = builds.hidden.problems.clone();
         hidden_problems.retain(|lab, _| !problems.contains_key(lab));
-        Grade {
+        let mut grade = Grade {
             hidden_problems: Some(hidden_problems),
-            digest: entry.digest().filter(|_| late.is_none()).unwrap_or_default(),
-            notes: code.warning().into_iter().chain(other).chain(late).chain(warnings).collect(),
+            notes: Vec::from_iter(code.warning()),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
+        };
+        let mut doubts = doubts::of_runs(&grade.tests, self.stop.is_requested());
+        doubts.extend(self.doubts_about_code(code, &grade));
+        let year = self.scheme.edition.year;
+        if let Some(own) = code.year.filter(|own| *own != year) {
+            let note = format!("the workspace is of {own}, but was graded as in {year}");
+            if grade.points < grade.of && !self.scheme.has_explicit_year() {
+                doubts.push(Kind::Year.because(note));
+            } else {
+                grade.notes.push(note);
+            }
         }
+        // Without a digest, `--resume` grades the code again.
+        if !doubts.iter().any(|doubt| doubt.kind.is_temporary()) {
+            grade.digest = entry.digest().unwrap_or_default();
+        }
+        grade.notes.extend(doubts.iter().map(|doubt| doubt.reason.clone()));
+        Grade { doubts: Some(doubts), ..grade }
+    }
+
+    fn doubts_about_code(&self, code: &Submission, grade: &Grade) -> Vec<Doubt> {
+        let mut doubts = Vec::new();
+        for lab in self.builder.student_labs() {
+            let name = self.builder.package_name(lab.package);
+            let is_graded = grade.tests.iter().any(|test| test.tally.package == lab.package);
+            if is_graded && self.builder.is_kit_solution(code, &name) {
+                let reason = format!("{name} is the solution that the kit hands out");
+                doubts.push(Kind::Solution.because(reason));
+            }
+            if grade.hidden_problems.as_ref().is_some_and(|labs| labs.contains_key(lab.package)) {
+                doubts.push(doubts::of_hidden_tests(&name));
+            }
+        }
+        let mut problems = grade.problems.values();
+        if let Some(solved) = problems.find_map(|text| self.builder.solution_with_error(text)) {
+            doubts.push(Kind::Build.because(format!(
+                "the instructor must check this result: the solution of {solved} that the grader \
+                 has supplied does not compile with this code"
+            )));
+        }
+        doubts
     }
 }
 
@@ -449,12 +450,17 @@ impl Reporter<'_> {
     /// Writes the final files. Without a roster, only `names` affect the exit status.
     fn finish(self, inventory: &Inventory, stop: &StopFlag) -> Result<Exit> {
         let Reporter {
-            options: Options { files, .. }, mut results, names, mut writer, error, ..
+            options: Options { files, all, .. },
+            mut results,
+            names,
+            mut writer,
+            error,
+            ..
         } = self;
         error.map_or(Ok(()), Err)?;
         report::finish(&mut writer, files, &results)?;
         let is_reconciled =
-            results.reconcile(&mut writer, inventory, |name| names.contains(name))?;
+            results.reconcile(&mut writer, inventory, *all, |name| names.contains(name))?;
         let others = results.upload_names().len() - names.len();
         if others > 0 {
             printing::error_line!(

@@ -21,7 +21,8 @@ pub(super) struct Gradebook {
     /// Where the copy goes.
     pub(super) path: PathBuf,
     column: Column,
-    keeps_existing_grades: bool,
+    keeps_grades: bool,
+    replaces_grades: bool,
 }
 
 /// A roster with the new grades.
@@ -49,7 +50,8 @@ impl Gradebook {
         let context = || error_context("use the roster", source);
         let mut roster = Roster::read(source).with_context(context)?;
         let column = Column::new(&mut roster, files.column.as_deref()).with_context(context)?;
-        Ok(Some(Gradebook { roster, path, column, keeps_existing_grades: files.keep_grades }))
+        let (keeps_grades, replaces_grades) = (files.keep_grades, files.replace_grades);
+        Ok(Some(Gradebook { roster, path, column, keeps_grades, replaces_grades }))
     }
 
     /// Enters the grades into a copy of the roster.
@@ -64,6 +66,13 @@ impl Gradebook {
         let mut all = self.roster.student_rows.len();
         let mut entered = 0;
         let mut totals = Vec::new();
+        for &row in self.column.scales.keys() {
+            if let Match::Own(grade) | Match::Shared(grade, _) = matches.get(row) {
+                totals.extend(grade.doubts().is_empty().then_some(grade.of));
+            }
+        }
+        // Scaled points would reward a student for leaving out a lab.
+        let other_total = totals.iter().find(|of| **of != totals[0]);
         let mut scales = BTreeSet::new();
         for (&row, scale) in &self.column.scales {
             let student = self.roster.label(row);
@@ -76,6 +85,10 @@ impl Gradebook {
                 (Match::NoUpload, _) => "no upload".to_owned(),
                 (Match::Unclear(reason), _) => reason.clone(),
                 (_, Err(reason)) => format!("the scale of {title:?} is unclear: {reason}"),
+                (Match::Own(grade) | Match::Shared(grade, _), _) if !grade.doubts().is_empty() => {
+                    format!("the {} points of {} are in doubt", grade.points, grade.name)
+                }
+                _ if other_total.is_some() => continue,
                 (Match::Own(grade) | Match::Shared(grade, _), Ok(scale)) => {
                     let new = scale.format(grade);
                     if let Match::Shared(Grade { name, .. }, team) = found {
@@ -83,8 +96,9 @@ impl Gradebook {
                             "{student} shares {new} from {name} in the team {team:?}"
                         ));
                     }
-                    entered += usize::from(self.enter_grade(&mut filled, row, new));
-                    totals.push(grade.of);
+                    let earlier = matches.earlier_grades(row, grade).into_iter();
+                    let own = Vec::from_iter(earlier.map(|it| Cell::parse(&scale.format(it))));
+                    entered += usize::from(self.enter_grade(&mut filled, row, new, &own));
                     let maximum = scale.maximum.unwrap_or(grade.of);
                     scales.insert(format!("{} points = {maximum} in {title:?}", grade.of));
                     continue;
@@ -93,10 +107,10 @@ impl Gradebook {
             filled.is_complete &= matches!(found, Match::NoUpload);
             filled.messages.push(format!("warning: {student} keeps the old value: {reason}"));
         }
-        if let Some(other) = totals.iter().find(|of| **of != totals[0]) {
+        if let Some(other) = other_total {
             filled.messages.push(format!(
-                "warning: some grades are out of {} points and others out of {other}: grade again, \
-                 and name the labs that count",
+                "warning: some grades are out of {} points and others out of {other}, so none is \
+                 entered: grade again, and name the labs that count",
                 totals[0]
             ));
             filled.is_complete = false;
@@ -107,19 +121,33 @@ impl Gradebook {
         filled
     }
 
-    /// Updates a cell unless its value must stay. Returns whether it now holds the new grade.
-    fn enter_grade(&self, filled: &mut FilledRoster, row: usize, new: String) -> bool {
+    /// Updates a cell unless its value must stay. `own` are the values that the grader may have
+    /// entered for earlier uploads. Returns whether the cell now holds the new grade.
+    fn enter_grade(
+        &self,
+        filled: &mut FilledRoster,
+        row: usize,
+        new: String,
+        own: &[Cell],
+    ) -> bool {
         let student = self.roster.label(row);
         let old = self.roster.table.get(row, self.column.index);
-        match Cell::parse(old) {
+        let cell = Cell::parse(old);
+        match cell {
             Cell::Empty => {}
-            cell if cell == Cell::parse(&new) => return true,
-            Cell::Grade(_) if !self.keeps_existing_grades => {
+            _ if cell == Cell::parse(&new) => return true,
+            Cell::Grade(_) if self.replaces_grades || own.contains(&cell) && !self.keeps_grades => {
                 filled.messages.push(format!("warning: {student} changes from {old} to {new}"));
             }
-            cell => {
-                filled.is_complete &= cell != Cell::Text || self.keeps_existing_grades;
-                filled.messages.push(format!("warning: {student} keeps {old} instead of {new}"));
+            _ => {
+                let is_settled = self.keeps_grades || cell == Cell::Excused;
+                let advice = match cell {
+                    Cell::Grade(_) if !is_settled => ": add --keep-grades or --replace-grades",
+                    _ => "",
+                };
+                filled.is_complete &= is_settled;
+                let warning = format!("warning: {student} keeps {old} instead of {new}{advice}");
+                filled.messages.push(warning);
                 return false;
             }
         }

@@ -2,6 +2,7 @@
 //!
 //! Both follow <https://gradescope-autograders.readthedocs.io/en/latest/specs/>.
 
+use std::fmt::Write;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -132,10 +133,14 @@ fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
             "visibility": if test.hidden { "after_published" } else { "visible" },
         })
     };
+    let mut output = String::new();
+    for doubt in grade.doubts() {
+        let _ = writeln!(output, "This score is in doubt: {}", printing::escaped(&doubt.reason));
+    }
     Some(json!({
         "score": grade.points,
         "execution_time": grade.wall_s.ceil() as u64,
-        "output": format!("{}Graded with the kit {kit}.", report::remarks(grade)),
+        "output": format!("{output}{}Graded with the kit {kit}.", report::remarks(grade)),
         // The default of this field shows a student's text as HTML.
         "output_format": "text",
         // The standard output has the instructor's table.
@@ -159,6 +164,17 @@ mod tests {
         assert!(failed["output"].as_str().unwrap().contains("LAB_SEED=0x3 cargo test"));
         assert_eq!(found["tests"][2]["visibility"], "after_published");
         assert_eq!(results_json(Err(&Fault::Machine("the disk is full".into())), ""), None);
+    }
+
+    #[test]
+    fn a_doubt_stands_beside_the_score() {
+        let mut grade = report::tests::sample_grade();
+        grade.doubts = Some(vec![crate::lab::grader::doubts::Kind::TimeLimit.because("too slow")]);
+        let found = results_json(Ok(&grade), "abc").unwrap();
+        assert_eq!(found["score"], 4.0);
+        assert!(
+            found["output"].as_str().unwrap().starts_with("This score is in doubt: too slow\n")
+        );
     }
 
     #[test]

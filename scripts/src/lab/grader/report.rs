@@ -48,15 +48,6 @@ fn forgery_note(grade: &Grade) -> Option<String> {
     (tests > 0).then(|| format!("FORGED results in {}", pluralize(tests as u64, "test")))
 }
 
-/// Returns a note if a static may have cost points.
-pub(super) fn shared_static_note(tests: &[TestGrade]) -> Option<String> {
-    let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
-    let name = failures.find_map(|failure| failure.finding.as_ref()?.shared_static.as_ref())?;
-    Some(format!(
-        "simulated tests fail, perhaps only because their processes share the static {name}"
-    ))
-}
-
 /// Returns why a test gives its points, or why not.
 pub(super) fn score_reason(grade: &Grade, test: &TestGrade) -> String {
     let Tally { runs, failed, failures, .. } = &test.tally;

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::audit::{self, Inventory};
 use super::data_loss::{self, Scope};
+use super::doubts::{self, Doubt};
 use super::downloads::{Export, Student};
 use super::gradebook::Gradebook;
 use super::uploads::{self, Upload};
@@ -98,6 +99,9 @@ pub(super) struct Grade {
     /// What an instructor should know, such as the files that were left out.
     #[serde(default)]
     pub(super) notes: Vec<String>,
+    /// Why the points may be wrong. The notes have the reasons too. Earlier versions have `None`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) doubts: Option<Vec<Doubt>>,
     /// Why the tests of a lab could not run, such as the messages of the compiler.
     pub(super) problems: BTreeMap<String, String>,
     /// Why only the hidden tests of a lab could not run. Earlier versions have `None`, and may
@@ -121,6 +125,12 @@ pub(super) struct TestGrade {
     /// Whether the student's code has written to the report of a run.
     #[serde(default, rename = "forged")]
     pub(super) is_forged: bool,
+    /// Whether the time limit has left out some runs.
+    #[serde(skip)]
+    pub(super) is_cut_short: bool,
+    /// Whether the first failure may be due to other programs on the machine.
+    #[serde(skip)]
+    pub(super) failed_under_load: bool,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(super) notes: Vec<String>,
     /// The end of what the first failed run has printed.
@@ -144,14 +154,21 @@ impl Results {
         self.submissions.iter().find(|grade| grade.name == name)
     }
 
-    /// Prints the warnings about owners, and writes the gradebook. Returns whether everybody is
-    /// accounted for.
+    /// Prints the warnings about owners and doubts, and writes the gradebook. Returns whether
+    /// everybody is accounted for, and no grade is in doubt.
     pub(super) fn reconcile(
         &mut self,
         to: &mut Writer,
         inventory: &Inventory,
+        is_class: bool,
         is_current: impl Fn(&str) -> bool,
     ) -> Result<bool> {
+        let has_roster = self.gradebook.is_some();
+        let counting = self.submissions.iter().filter(|it| has_roster || is_current(&it.name));
+        let doubts = doubts::warnings(counting, is_class || has_roster);
+        for line in &doubts {
+            printing::error_line!("{}", printing::escaped(line));
+        }
         let missing = audit::find_missing(inventory, self);
         let uploads = self.take_uploads();
         for warning in self.warnings(&uploads, is_current) {
@@ -162,7 +179,7 @@ impl Results {
                 "warning: the download lists {name}, but the results have no such row"
             );
         }
-        let mut is_complete = missing.is_empty();
+        let mut is_complete = missing.is_empty() && doubts.is_empty();
         if let Some(gradebook) = &self.gradebook {
             let filled = gradebook.fill(&uploads, self);
             to.write(&gradebook.path, filled.table.to_bytes(), |_, _| None)?;
@@ -208,6 +225,7 @@ impl Results {
             {
                 bail!("{}: {} has an impossible figure", wrong(), grade.name);
             }
+            grade.migrate_doubts();
             for TestGrade { part, tally, .. } in
                 grade.tests.iter_mut().filter(|test| test.part.is_empty())
             {
@@ -314,7 +332,7 @@ pub(in crate::lab) fn merge(paths: &[PathBuf], files: &Outputs) -> Result<Exit> 
     let mut writer = report::writer(files);
     report::finish(&mut writer, files, &results)?;
     let inventory = results.exports.last().map(|it| it.submissions.clone()).unwrap_or_default();
-    let is_reconciled = results.reconcile(&mut writer, &inventory, |_| true)?;
+    let is_reconciled = results.reconcile(&mut writer, &inventory, true, |_| true)?;
     let lines = results.rows().into_iter().map(|(name, row)| report::to_text(name, row, true));
     stdout::print(lines.collect::<String>())?;
     Ok(results.exit_status(is_reconciled))

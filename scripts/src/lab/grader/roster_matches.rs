@@ -30,6 +30,8 @@ struct Candidates {
     team: BTreeSet<usize>,
     /// The uploads that may belong to someone else.
     uncertain: BTreeSet<usize>,
+    /// The superseded uploads of the student or the `Team`, each with the one that counts instead.
+    earlier: BTreeMap<usize, usize>,
     /// The upload of a Gradescope team that no longer includes the student.
     removed_from: Option<usize>,
 }
@@ -55,14 +57,19 @@ impl<'a> Matches<'a> {
                 }
                 let has_left_team =
                     latest == at && owners::has_left_team(&uploads[at], member, results);
+                let earlier = (latest != at).then_some((at, latest));
                 match owner {
                     Owner::Student(row, _) if has_left_team => rows[row].removed_from = Some(at),
-                    Owner::Student(row, _) => _ = rows[row].own.insert(latest),
+                    Owner::Student(row, _) => {
+                        rows[row].own.insert(latest);
+                        rows[row].earlier.extend(earlier);
+                    }
                     Owner::Team(members, _) => {
                         for &row in &members {
                             let Candidates { own, team, .. } = &mut rows[row];
                             let set = if *roster.teammates(row) == members { team } else { own };
                             set.insert(latest);
+                            rows[row].earlier.extend(earlier);
                         }
                     }
                     _ if latest != at || has_left_team => {}
@@ -137,6 +144,21 @@ impl<'a> Matches<'a> {
                 Match::Unclear(format!("the order of {names} is unknown: add --same EARLIER LATER"))
             }
         }
+    }
+
+    /// Returns the grades that a row may have got before the upload with this grade replaced them.
+    /// A grade in doubt has never been entered.
+    pub(super) fn earlier_grades(&self, row: usize, grade: &Grade) -> Vec<&'a Grade> {
+        let mut grades = Vec::new();
+        for &member in self.roster.teammates(row).iter().chain([&row]) {
+            for (&earlier, &latest) in &self.rows[member].earlier {
+                if self.uploads[latest].name == grade.name {
+                    grades.extend(&self.uploads[earlier].result);
+                }
+            }
+        }
+        grades.retain(|grade| grade.doubts().is_empty());
+        grades
     }
 
     /// Returns a warning for each team whose members get different grades, and for each team whose

@@ -47,9 +47,16 @@ pub(super) struct PlannedTest {
 }
 
 impl<'a> Scheme<'a> {
-    /// Returns whether real-time runs start each server as a process.
-    pub(super) fn has_processes(&self) -> bool {
-        self.rules.processes
+    /// Returns whether the real-time runs of a lab start each server as a process. Raft's always do,
+    /// because threads would let its state survive a crash in a static. In the other labs, a static
+    /// that numbers the clerks is harmless.
+    pub(super) fn has_processes(&self, lab: &Lab) -> bool {
+        lab.has_processes && (self.rules.processes || lab.package == "raft")
+    }
+
+    /// Returns whether the instructor has chosen the year.
+    pub(super) fn has_explicit_year(&self) -> bool {
+        self.rules.year.is_some()
     }
 
     /// Reads the instructor's files.

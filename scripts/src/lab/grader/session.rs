@@ -11,6 +11,7 @@ use record::{FailureKind, Finding};
 
 use super::build_workspace::{Artifacts, BuildWorkspace};
 use super::concurrency::Machine;
+use super::doubts::TIME_LIMIT_NOTE;
 use super::points;
 use super::results::TestGrade;
 use super::scheme::{PlannedTest, Scheme};
@@ -40,9 +41,6 @@ const MAX_STORED_FAILURES: usize = 3;
 
 /// The number of bytes at the end of a run's output that a student's report has.
 const MAX_DIAGNOSIS_BYTES: u64 = 4 << 10;
-
-/// The note on a grade that is based on fewer runs than planned.
-pub(super) const TIME_LIMIT_NOTE: &str = "the time limit has ended the runs early";
 
 /// The state that the grader shares among all submissions.
 pub(super) struct Grader<'a> {
@@ -108,7 +106,9 @@ impl<'a> Session<'a> {
                     continue;
                 }
                 if until.is_some_and(|until| Instant::now() >= until) {
-                    test.1.lock().expect("no run panics").notes.push(TIME_LIMIT_NOTE.to_owned());
+                    let mut graded = test.1.lock().expect("no run panics");
+                    graded.notes.push(TIME_LIMIT_NOTE.to_owned());
+                    graded.is_cut_short = true;
                 } else {
                     queue().push_back((test, number + 1));
                 }
@@ -120,13 +120,13 @@ impl<'a> Session<'a> {
     /// Performs the real-time runs, concurrently with those of other tests and submissions.
     pub(super) fn run_real_time(&self) -> Result<()> {
         let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
-        let processes = self.grader.scheme.has_processes().then(|| self.process_runner());
-        let processes = processes.transpose()?;
+        let processes = self.process_runner()?;
         in_parallel(self.runnable_tests(), |test| {
             let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
             let lab = Lab::of(&test.0.test.package);
-            let own = processes.as_ref().filter(|_| lab.is_some_and(|lab| lab.has_processes));
-            let real = (1..=test.0.real_runs).map(|number| (own.unwrap_or(&runners[1]), number));
+            let has_processes = lab.is_some_and(|lab| self.grader.scheme.has_processes(lab));
+            let runner = if has_processes { &processes } else { &runners[1] };
+            let real = (1..=test.0.real_runs).map(|number| (runner, number));
             for (runner, number) in once.into_iter().chain(real) {
                 let _permit = self.grader.machine.real_time_permits.acquire();
                 self.run(runner, test, number)?;
@@ -193,9 +193,13 @@ impl<'a> Session<'a> {
             graded
                 .notes
                 .push(format!("a run was repeated alone, after this on a busy machine: {reason}"));
-            let Some(again) = machine.run_exclusive(|| run_once(runner, &test, seed))? else {
-                return Ok(false);
-            };
+            let (again, was_busy) = machine.run_exclusive(|| run_once(runner, &test, seed));
+            let Some(again) = again? else { return Ok(false) };
+            // After a failure in virtual time, the code has a bug whatever the load is.
+            graded.failed_under_load |= is_real
+                && was_busy
+                && graded.tally.failed == 0
+                && again.retry_reason(true).is_some();
             last = Attempt { is_forged: last.is_forged || again.is_forged, ..again };
         }
         if let Some(fault) = last.host_failure() {

@@ -23,6 +23,7 @@ pub(super) fn redact(row: Row<'_>) -> Result<Grade, Fault> {
         name: grade.name.clone(),
         digest: grade.digest.clone(),
         notes: grade.notes.clone(),
+        doubts: grade.doubts.clone(),
         problems: if are_mixed { headlines(&grade.problems) } else { grade.problems.clone() },
         hidden_problems: grade.hidden_problems.as_ref().map(headlines),
         tests,

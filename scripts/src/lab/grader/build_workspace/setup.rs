@@ -8,7 +8,7 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Error, Result, anyhow};
 
-use super::{BuildWorkspace, Stage, cargo_home};
+use super::{BuildWorkspace, Files, Stage, cargo_home};
 use crate::files::error_context;
 use crate::lab::handin::restrictions;
 use crate::lab::handin::submission::Submission;
@@ -18,6 +18,7 @@ use crate::runner::stop::StopFlag;
 use crate::runner::workspace::Test;
 use handout::contents::{Handout, Item, LOCK};
 use handout::course::Lab;
+use handout::git;
 
 const COMPILER_LIMITS: Limits = Limits { cpu: 600, memory: 8 << 10, files: 2 << 10, processes: 64 };
 
@@ -38,6 +39,7 @@ impl BuildWorkspace {
         let all_items = handout.items_with_hidden_tests(kit).map_err(Error::msg)?;
         let mut builder = BuildWorkspace {
             solution: reference_submission(kit, &handout, &all_items)?,
+            published: published_solutions(kit, &handout)?,
             root,
             items: handout.items(kit).map_err(Error::msg)?,
             items_with_hidden: all_items.clone(),
@@ -136,6 +138,30 @@ impl BuildWorkspace {
         self.sandbox = allowed.with_context(|| error_context("change", &self.target_dir()))?;
         Ok(())
     }
+}
+
+/// Returns the Rust files of each reference solution and plain solution in this repository.
+fn published_solutions(kit: &Path, handout: &Handout) -> Result<Vec<Files>> {
+    let mut solutions: BTreeMap<PathBuf, Files> = BTreeMap::new();
+    for path in git::files(kit).map_err(Error::msg)? {
+        for lab in &handout.labs {
+            // A class may be in the clone too, so other folders do not count.
+            let is_ours =
+                [lab.package, "editions", "course/plain"].map(|top| path.starts_with(top));
+            if !is_ours.contains(&true) || path.extension() != Some("rs".as_ref()) {
+                continue;
+            }
+            let source = Path::new(lab.package).join("src");
+            if let Some(folder) = path.ancestors().find(|folder| folder.ends_with(&source))
+                && let Ok(contents) = fs::read(kit.join(&path))
+            {
+                let name = path.strip_prefix(folder).expect("the folder is an ancestor");
+                let copy = Path::new(&handout.edition.package(lab)).join("src").join(name);
+                solutions.entry(folder.to_owned()).or_default().insert(copy, contents);
+            }
+        }
+    }
+    Ok(solutions.into_values().collect())
 }
 
 /// Returns our solutions that follow the rules for students. Leaves out extra labs, and any

@@ -9,6 +9,7 @@ use tempfile::TempDir;
 
 use super::{FilledRoster, Gradebook};
 use crate::lab::grader::audit::{self, Inventory};
+use crate::lab::grader::doubts::Kind;
 use crate::lab::grader::results::{self, Results};
 use crate::lab::grader::{discovery, uploads};
 use crate::lab::handin::archive;
@@ -44,6 +45,10 @@ impl Class {
         self.results.add_export(download.export);
         uploads::tests::grade(&mut self.results, &download.entries, usize::MAX);
         self.inventory = download.inventory;
+        self.save();
+    }
+
+    fn save(&self) {
         fs::write(self.path("grades.json"), serde_json::to_vec(&self.results).unwrap()).unwrap();
     }
 
@@ -89,11 +94,16 @@ pub(in crate::lab::grader) fn fill(
 }
 
 #[test]
-fn only_numbers_and_placeholders_are_replaced() {
+fn only_placeholders_are_replaced_by_default() {
     for (old, options, new, is_complete) in [
         ("Needs Grading", &["--keep-grades"][..], "15", true),
         ("Needs Grading(8.00)", &["--keep-grades"], "Needs Grading(8.00)", true),
-        ("Needs Grading(8.00)", &[], "15", true),
+        ("Needs Grading(8.00)", &[], "Needs Grading(8.00)", false),
+        ("Needs Grading(8.00)", &["--replace-grades"], "15", true),
+        ("0", &[], "0", false),
+        ("15.00", &[], "15.00", true),
+        ("EX", &["--replace-grades"], "EX", true),
+        ("N/A", &["--replace-grades"], "N/A", false),
         ("INF", &[], "INF", false),
         ("N/A", &[], "N/A", false),
     ] {
@@ -101,6 +111,45 @@ fn only_numbers_and_placeholders_are_replaced() {
         assert_eq!((filled.table.get(1, 1), filled.is_complete), (new, is_complete));
         assert!(filled.messages.contains(&"30 points = 30 in \"Lab\"".to_owned()));
     }
+}
+
+#[test]
+fn the_grader_replaces_only_its_own_grade_for_an_earlier_upload() {
+    let first = [("a.zip", "6"), ("c.zip", "9"), ("d.zip", "12")];
+    let second = [("a.zip", "30"), ("c.zip", "15"), ("d.zip", "3")];
+    // `b` shares the uploads of `a`. The old value of `d` is an earlier grade of `c`.
+    let roster = "ID,Team,Lab [100]\na,Red,20.00\nb,Red,20\nc,,30\nd,,30";
+    for (options, cells, is_complete) in [
+        (&[][..], ["100", "100", "50", "30"], false),
+        (&["--keep-grades"], ["20.00", "20", "30", "30"], true),
+        (&["--replace-grades"], ["100", "100", "50", "10"], true),
+    ] {
+        let filled = fill(&[&first, &second], roster, options);
+        let actual = [1, 2, 3, 4].map(|row| filled.table.get(row, 2));
+        assert_eq!((actual, filled.is_complete), (cells, is_complete), "{options:?}");
+    }
+}
+
+#[test]
+fn a_result_in_doubt_changes_no_cell() {
+    let mut class = Class::new(&[("a.zip", "30"), ("c.zip", "15")]);
+    class.results.submissions[0].doubts = Some(vec![Kind::Static.because("it has a static")]);
+    class.save();
+    for options in [&[][..], &["--keep-grades"], &["--replace-grades"]] {
+        class.assert_fills(options, 1, "ID,Team,Grade\na,Red,7\nb,Red,\nc,,<15>\n");
+    }
+    class.grade(&[("a.zip", "20")]);
+    class.assert_fills(&[], 0, "ID,Grade\na,<20>\nc,<15>\n");
+    // The grader has never entered this 30, so the instructor has.
+    class.assert_fills(&[], 1, "ID,Grade\na,30\nc,<15>\n");
+}
+
+#[test]
+fn grades_with_different_totals_change_no_cell() {
+    let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "30")]);
+    class.results.submissions[1].of = 60.0;
+    class.save();
+    class.assert_fills(&[], 1, "ID,Grade [100]\na,\nb,\n");
 }
 
 #[test]
@@ -340,7 +389,7 @@ fn moodle_matches_participants_and_needs_an_order() {
     let sheet = "\u{feff}Identifier;Full name;Grade;Maximum grade;Last modified (grade)\r\n\
         Participant 7;Zoë Neu;<12,5>;25,00;-\r\n;;;;\r\nParticipant 9;Bo;1,00;25,00;-\r\n";
     class.assert_fills(&[], 1, sheet);
-    class.assert_fills(&["--same", b, a], 0, &sheet.replace("1,00", "<25>"));
+    class.assert_fills(&["--same", b, a, "--replace-grades"], 0, &sheet.replace("1,00", "<25>"));
     assert!(class.path("reports/Zoë Alt_7_assignsubmission_file_report.txt").is_file());
 }
 

@@ -8,6 +8,7 @@ use super::html::to_html;
 use super::junit::to_junit;
 use super::*;
 use crate::lab::grader::csv_report;
+use crate::lab::grader::doubts;
 use crate::lab::grader::results::Fault;
 use crate::runner::results::FailureRecord;
 use crate::runner::{Failure, Run};
@@ -59,13 +60,26 @@ fn a_student_gets_the_diagnosis_and_the_command() {
 #[test]
 fn a_static_and_a_replay_that_needs_linux_are_named() {
     let mut tests = sample_grade().tests;
-    assert_eq!(shared_static_note(&tests), None);
+    assert_eq!(doubts::of_runs(&tests, false), []);
     assert!(!failure_details(&tests[1]).contains("Linux"));
     let finding = tests[1].tally.failures[0].finding.get_or_insert_default();
     finding.shared_static = Some("IDS (a.rs:1)".to_owned());
     finding.needs_linux = true;
-    assert!(shared_static_note(&tests).unwrap().ends_with("share the static IDS (a.rs:1)"));
+    let [doubt] = &doubts::of_runs(&tests, false)[..] else { panic!("there is one doubt") };
+    assert!(doubt.reason.ends_with("share the static IDS (a.rs:1)"));
     assert!(failure_details(&tests[1]).contains("replays only on Linux"));
+}
+
+#[test]
+fn missing_runs_and_a_busy_machine_are_doubts() {
+    let kinds = |test, is_stopped| {
+        Vec::from_iter(doubts::of_runs(&[test], is_stopped).iter().map(|doubt| doubt.kind))
+    };
+    assert_eq!(kinds(TestGrade::default(), true), [doubts::Kind::TimeLimit]);
+    let cut = TestGrade { is_cut_short: true, ..TestGrade::default() };
+    assert_eq!(kinds(cut, false), [doubts::Kind::TimeLimit]);
+    let disturbed = TestGrade { failed_under_load: true, ..TestGrade::default() };
+    assert_eq!(kinds(disturbed, false), [doubts::Kind::Load]);
 }
 
 #[test]

@@ -151,8 +151,8 @@ fn check_random_roster(seed: u64) {
     files.extend(named.map(|team| (format!("{team}.zip"), "20".to_owned())));
     let files = Vec::from_iter(files.iter().map(|(name, code)| (&**name, &**code)));
     let downloads = Vec::from_iter(files.rchunks(1 + below(files.len())));
-    let filled =
-        gradebook::tests::fill(&downloads, &roster, keeps.then_some("--keep-grades").as_slice());
+    let option = if keeps { "--keep-grades" } else { "--replace-grades" };
+    let filled = gradebook::tests::fill(&downloads, &roster, &[option]);
     let context = format!("seed {seed}: {files:?}\n{roster}{:#?}", filled.messages);
     let mut is_complete = true;
     for (row, (name, team, old, own)) in (2..).zip(&students) {
