@@ -155,9 +155,10 @@ impl Sandbox {
     /// Checks that the sandbox's user may not open a file or folder. Without bubblewrap, only the
     /// permissions keep a program from reading it.
     pub(crate) fn check_closed(&self, path: &Path) -> Result<()> {
-        let Some(user) = self.user else { return Ok(()) };
+        // A pipe has no real path, and nobody else can open it.
+        let (Some(user), Ok(real)) = (self.user, path.canonicalize()) else { return Ok(()) };
         ensure!(
-            !self.may_open(user, &path.canonicalize()?)?,
+            !self.may_open(user, &real)?,
             "a submission could read {} as the user {user}: close it with `chmod o=`, and keep \
              CARGO_TARGET_DIR outside of it",
             path.display()

@@ -45,6 +45,25 @@ fn the_grades_of_a_release_are_merged_without_loss() {
     }
 }
 
+/// The first file has its doubt only as a note.
+#[test]
+fn a_stored_doubt_keeps_its_points_out_of_the_gradebook() {
+    for name in ["doubt-as-note.json", "doubts.json"] {
+        let scratch = tempfile::tempdir().unwrap();
+        let new = |name| scratch.path().join(name);
+        let files = [release_fixture(name), new("all.json"), new("roster.csv")];
+        let [stored, json, roster] = files.each_ref().map(|file| file.to_str().unwrap());
+        fs::write(roster, "ID,Grade\nann,\n").unwrap();
+        let output = lab(&["merge", stored, "--json", json, "--roster", roster]);
+        assert_eq!(output.status.code(), Some(1), "{output:?}");
+        let warnings = String::from_utf8(output.stderr).unwrap();
+        assert!(warnings.contains("ann: raft is the solution that the kit"), "{warnings}");
+        assert_eq!(read(new("roster-graded.csv")), "ID,Grade\nann,\n");
+        let parse = |file| serde_json::from_str(&read(file)).unwrap();
+        assert_kept(&parse(stored), &parse(json), name);
+    }
+}
+
 #[test]
 fn status_shows_the_results_that_a_release_has_kept() {
     let after_a_skip = "late_vote_X -- --exact --nocapture next: Raft, part 3B";

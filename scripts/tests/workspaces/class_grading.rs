@@ -75,7 +75,7 @@ fn a_solution_stays_out_of_the_gradebook_and_a_zero_gets_its_reason() {
     class.copy_with_suffix("reference", "../raft", "");
     class.copy("untouched", "starter/raft");
     class.edit("copied", "raft/src/raft.rs", "\n", "\r\n");
-    class.edit("own", "raft/src/raft.rs", "voted_for", "vote_of_term");
+    class.edit("own", "raft/src/raft.rs", "TICK", "PERIOD");
     class.edit("typo", "raft/src/raft.rs", "state.voted_for", "state.voted");
     let folder = class.folder();
     let csv = folder.with_file_name("grades.csv");
