@@ -153,7 +153,9 @@ impl<'a> Scheme<'a> {
                     // Real time is slow, so by default only the first test of each part uses it.
                     let is_first =
                         std::mem::replace(&mut last_part, test.name_suffix()) != test.name_suffix();
-                    let real_runs = self.rules.real.unwrap_or(is_first.into());
+                    // The first one may restart no server, and then its processes prove nothing.
+                    let restarts = lab.package == "raft" && test.name().starts_with("persist_");
+                    let real_runs = self.rules.real.unwrap_or((is_first || restarts).into());
                     let real_runs = if is_added(test) { 0 } else { real_runs };
                     plan.push(PlannedTest {
                         test: test.clone(),
@@ -280,6 +282,15 @@ mod tests {
                 },
             );
         }
+    }
+
+    #[test]
+    fn a_test_that_restarts_raft_runs_in_real_time() {
+        let names = ["a::figure_8_unreliable_2C", "a::unreliable_agree_2C", "b::persist_1_2C"];
+        with_scheme(Rubric::default(), |scheme| {
+            let plan = scheme.plan(&names.map(|name| Test::new("raft", name))).unwrap();
+            assert_eq!(Vec::from_iter(plan.iter().map(|test| test.real_runs)), [1, 0, 1]);
+        });
     }
 
     #[test]
