@@ -21,7 +21,7 @@ mod stages;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use anyhow::{Error, Result};
+use anyhow::Result;
 
 use super::scheme;
 use crate::lab::handin::restrictions;
@@ -32,10 +32,12 @@ use crate::runner::workspace::{self, Executable, Test, Workspace};
 pub(super) use artifacts::{Artifacts, Builds};
 use handout::contents::{Handout, Item};
 use handout::course::Lab;
-use handout::{debug_lines, facades};
 
 /// The digests of the solutions' files that have changed since a release handed them out.
 const EARLIER_SOLUTIONS: &str = include_str!("build_workspace/earlier_solutions.txt");
+
+/// Source files, with paths such as `raft/src/lib.rs`.
+type Files = BTreeMap<PathBuf, Vec<u8>>;
 
 #[derive(Debug)]
 pub(super) struct BuildWorkspace {
@@ -55,6 +57,8 @@ pub(super) struct BuildWorkspace {
     executables: BTreeMap<&'static str, Vec<Executable>>,
     /// Our solutions, as a student would hand them in.
     pub(super) solution: Submission,
+    /// The files of each solution in this repository, as a student would copy them from there.
+    published: Vec<Files>,
     /// The compiler's sandbox.
     sandbox: Sandbox,
     toolchain_dir: PathBuf,
@@ -69,14 +73,6 @@ enum Stage {
     Hidden,
 }
 
-/// What `std::sync::atomic` means in the labs.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Atomics {
-    Simulated,
-    /// For code from an older workspace that hands an atomic to another crate.
-    Real,
-}
-
 impl BuildWorkspace {
     /// Returns the name that the package of a lab has in this year.
     pub(super) fn package_name(&self, package: &str) -> String {
@@ -89,15 +85,19 @@ impl BuildWorkspace {
         self.handout.labs.iter().copied().filter(move |lab| !is_solved(lab))
     }
 
-    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out, or
-    /// one in [`EARLIER_SOLUTIONS`].
-    ///
+    /// Returns whether the code in the folder `lab` is the solution that `handout` gives out, one
+    /// in [`EARLIER_SOLUTIONS`], or one from this repository.
+    pub(super) fn is_kit_solution(&self, code: &Submission, lab: &str) -> bool {
+        let mut solutions = self.published.iter().chain([&self.solution.files]);
+        solutions.any(|solution| self.is_copy(code, lab, solution))
+    }
+
     /// Only the files that the solution changes count. `lib.rs` does not count either: it only
     /// declares modules, and its documentation depends on the other labs of a workspace.
-    pub(super) fn is_released_solution(&self, code: &Submission, lab: &str) -> bool {
+    fn is_copy(&self, code: &Submission, lab: &str, solution: &Files) -> bool {
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).replace("\r\n", "\n");
         let mut has_match = false;
-        for (path, ours) in self.solution.files.iter().filter(|(path, _)| path.starts_with(lab)) {
+        for (path, ours) in solution.iter().filter(|(path, _)| path.starts_with(lab)) {
             let is_given = self.items.iter().any(|it| it.path == *path && it.contents == *ours);
             if is_given || path.ends_with("lib.rs") {
                 continue;
@@ -114,24 +114,11 @@ impl BuildWorkspace {
         has_match
     }
 
-    fn write_sources(
-        &self,
-        code: &Submission,
-        stage: Stage,
-        atomics: Atomics,
-        has_print: bool,
-    ) -> Result<Vec<Item>> {
+    fn write_sources(&self, code: &Submission, stage: Stage) -> Result<Vec<Item>> {
         let labs: Vec<String> =
             self.student_labs().map(|lab| self.package_name(lab.package)).collect();
-        let mut items =
-            if stage == Stage::Hidden { &self.items_with_hidden } else { &self.items }.clone();
-        if atomics == Atomics::Real {
-            facades::remove_atomics(&mut items).map_err(Error::msg)?;
-        }
-        if !has_print {
-            debug_lines::remove_print(&mut items).map_err(Error::msg)?;
-        }
-        restrictions::write_workspace(&self.labs_dir(), &items, code, &labs)
+        let items = if stage == Stage::Hidden { &self.items_with_hidden } else { &self.items };
+        restrictions::write_workspace(&self.labs_dir(), items, code, &labs)
     }
 
     fn executables_of(&self, lab: &Lab) -> &[Executable] {

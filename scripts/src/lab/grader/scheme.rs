@@ -47,9 +47,16 @@ pub(super) struct PlannedTest {
 }
 
 impl<'a> Scheme<'a> {
-    /// Returns whether real-time runs start each server as a process.
-    pub(super) fn has_processes(&self) -> bool {
-        self.rules.processes
+    /// Returns whether the real-time runs of a lab start each server as a process. Raft's always do,
+    /// because threads would let its state survive a crash in a static. In the other labs, a static
+    /// that numbers the clerks is harmless.
+    pub(super) fn has_processes(&self, lab: &Lab) -> bool {
+        lab.has_processes && (self.rules.processes || lab.package == "raft")
+    }
+
+    /// Returns whether the instructor has chosen the year.
+    pub(super) fn has_explicit_year(&self) -> bool {
+        self.rules.year.is_some()
     }
 
     /// Reads the instructor's files.
@@ -146,7 +153,9 @@ impl<'a> Scheme<'a> {
                     // Real time is slow, so by default only the first test of each part uses it.
                     let is_first =
                         std::mem::replace(&mut last_part, test.name_suffix()) != test.name_suffix();
-                    let real_runs = self.rules.real.unwrap_or(is_first.into());
+                    // The first one may restart no server, and then its processes prove nothing.
+                    let restarts = lab.package == "raft" && test.name().starts_with("persist_");
+                    let real_runs = self.rules.real.unwrap_or((is_first || restarts).into());
                     let real_runs = if is_added(test) { 0 } else { real_runs };
                     plan.push(PlannedTest {
                         test: test.clone(),
@@ -273,6 +282,15 @@ mod tests {
                 },
             );
         }
+    }
+
+    #[test]
+    fn a_test_that_restarts_raft_runs_in_real_time() {
+        let names = ["a::figure_8_unreliable_2C", "a::unreliable_agree_2C", "b::persist_1_2C"];
+        with_scheme(Rubric::default(), |scheme| {
+            let plan = scheme.plan(&names.map(|name| Test::new("raft", name))).unwrap();
+            assert_eq!(Vec::from_iter(plan.iter().map(|test| test.real_runs)), [1, 0, 1]);
+        });
     }
 
     #[test]
