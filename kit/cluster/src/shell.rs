@@ -182,7 +182,10 @@ fn read_commands(lab: &Lab, target: &CommandTarget, timeout: Duration) -> Result
             "Try `put k v`, `status` and `kill leader`; `help` lists the commands."
         );
     }
-    let mut input = BufReader::new(reading::Text::new(io::stdin()));
+    // A decoder would wait for more input after an empty first line, or after Ctrl-D.
+    let input: Box<dyn io::Read> =
+        if is_prompt { Box::new(io::stdin()) } else { Box::new(reading::Text::new(io::stdin())) };
+    let mut input = BufReader::new(input);
     for number in 1.. {
         if is_prompt {
             printing::raw_to_stderr(&format!("{}> ", lab.name));

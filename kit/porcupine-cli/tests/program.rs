@@ -372,7 +372,8 @@ fn equal_times_order_only_the_operations_of_one_client() {
 fn utf16_colours_and_log_prefixes_are_accepted() {
     let history = EDN_HISTORY.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
     let lines = history.lines().map(|line| format!("jepsen-1  | 2024-01-31T23:59:59Z {line}\r\n"));
-    let bytes = Vec::from_iter(String::from_iter(lines).encode_utf16().flat_map(u16::to_le_bytes));
+    let text = format!("\u{feff}{}", String::from_iter(lines));
+    let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
     let dir = TestDir::new("");
     fs::write(dir.path("history"), bytes).expect("the directory is writable");
     let shown = utf8(dir.run(&["history"]).stdout);

@@ -3,11 +3,8 @@
 //! [`Text`] handles the encoding of the whole file: gzip, UTF-16, a byte order mark.
 //! [`undecorated`] strips colours, and the prefixes of CI and of containers, from a line of output.
 
-mod gzip;
 mod log_prefixes;
 mod text;
-mod unsupported_formats;
-mod utf16;
 
 pub use log_prefixes::undecorated;
-pub use text::{Text, read, read_to_string};
+pub use text::{Text, read, read_all, read_to_string};

@@ -1,108 +1,85 @@
-//! Detects a stream's compression and encoding from its first bytes, and decodes it to UTF-8.
+//! Unpacks gzip, and decodes text to UTF-8. Only a byte order mark selects another encoding.
 
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::mem;
 use std::path::Path;
 
-use crate::gzip::{GZIP_MAGIC, Gzip};
-use crate::unsupported_formats;
-use crate::utf16::{self, Utf16};
+use encoding_rs::{Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use flate2::read::MultiGzDecoder;
 
-pub(crate) const UTF8_BOM: &[u8] = "\u{feff}".as_bytes();
+const GZIP_SIGNATURE: &[u8] = b"\x1f\x8b";
 
-/// The number of bytes to wait for. Files and most pipes deliver longer magic numbers at once.
-const MIN_HEADER_BYTES: usize = 4;
-
-type Source<'a> = Box<dyn Read + 'a>;
-
-/// A stream in UTF-8 without a byte order mark. Its source may be packed with gzip, and may be in
-/// UTF-16. Bytes that are not text stay invalid in UTF-8.
+/// A stream in UTF-8 without a byte order mark, such as a log that is still being written.
 ///
-/// A read returns as soon as the source has some text, so the source may be a pipe or a terminal.
-/// If the source has another known format, such as zip, the first read returns an error that
-/// names the format.
+/// Its source may be packed with gzip, and may be in UTF-16 with a byte order mark. Invalid UTF-16
+/// becomes U+FFFD, and invalid UTF-8 stays as it is. The first read waits for three bytes.
 pub struct Text<'a> {
-    source: Source<'a>,
-    is_format_detected: bool,
+    source: Box<dyn Read + 'a>,
+    has_begun: bool,
 }
 
 impl<'a> Text<'a> {
     /// Wraps a source, and reads nothing yet.
     pub fn new(source: impl Read + 'a) -> Self {
-        Text { source: Box::new(source), is_format_detected: false }
+        Text { source: Box::new(source), has_begun: false }
     }
 }
 
 impl Read for Text<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if !mem::replace(&mut self.is_format_detected, true) {
-            let source = mem::replace(&mut self.source, Box::new(io::empty()));
-            self.source = decode(source)?;
+        if !mem::replace(&mut self.has_begun, true) {
+            let source = unpacked(mem::replace(&mut self.source, Box::new(io::empty())))?;
+            let mut decoder = DecodeReaderBytesBuilder::new();
+            self.source = Box::new(decoder.utf8_passthru(true).strip_bom(true).build(source));
         }
         self.source.read(buffer)
     }
 }
 
-/// Reads a whole file as a [`Text`]. Single bytes that are not UTF-8 are not an error.
+/// Reads a whole source in any form that a [`Text`] accepts. Invalid UTF-8 stays as it is.
 ///
 /// # Errors
 ///
-/// If the file cannot be read, or has an unsupported format.
+/// If the source cannot be read or unpacked. Also if it is invalid UTF-16, because the caller could
+/// not tell a replaced character from a U+FFFD of the source.
+pub fn read_all(source: impl Read) -> io::Result<Vec<u8>> {
+    read_with_capacity(source, 0)
+}
+
+/// Reads a file as [`read_all`] does, with the same errors.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    let mut text = Vec::new();
-    text.try_reserve_exact(usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX))?;
-    Text::new(file).read_to_end(&mut text)?;
-    Ok(text)
+    read_with_capacity(&file, usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX))
 }
 
-/// Reads a whole file as a [`Text`].
-///
-/// # Errors
-///
-/// If the file cannot be read, or is not text.
+/// Reads a file as [`read`] does. Invalid UTF-8 is an error too.
 pub fn read_to_string(path: &Path) -> io::Result<String> {
-    io::read_to_string(Text::new(File::open(path)?))
+    io::read_to_string(read(path)?.as_slice())
 }
 
-fn decode(mut source: Source<'_>) -> io::Result<Source<'_>> {
-    let mut start = first_bytes(&mut source)?;
-    if start.starts_with(GZIP_MAGIC) {
-        source = Box::new(Gzip::new(prepend(start, source)));
-        start = first_bytes(&mut source)?;
+fn read_with_capacity(source: impl Read, capacity: usize) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    bytes.try_reserve_exact(capacity)?;
+    unpacked(source)?.read_to_end(&mut bytes)?;
+    let (encoding, mark_length) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
+    bytes.drain(..mark_length);
+    if encoding == UTF_8 {
+        return Ok(bytes);
     }
-    if let Some(format) = unsupported_formats::detect(&start) {
-        let advice = if format.starts_with("UTF") { "convert it to UTF-8" } else { "unpack it" };
-        let message = format!("its format is {format}: {advice}");
-        return Err(io::Error::new(ErrorKind::InvalidData, message));
+    let (text, is_invalid) = encoding.decode_without_bom_handling(&bytes);
+    if is_invalid {
+        let line = 1 + text.lines().take_while(|line| !line.contains('\u{fffd}')).count();
+        return Err(io::Error::new(ErrorKind::InvalidData, format!("line {line} is not UTF-16")));
     }
-    if let Some(order) = utf16::byte_order(&start) {
-        source = Box::new(Utf16::new(prepend(start, source), order));
-        start = first_bytes(&mut source)?;
-    }
-    Ok(prepend(start.strip_prefix(UTF8_BOM).unwrap_or(&start).to_vec(), source))
+    Ok(text.into_owned().into_bytes())
 }
 
-/// Reads enough to detect the format, but does not wait for more than a line.
-fn first_bytes(source: &mut Source<'_>) -> io::Result<Vec<u8>> {
+fn unpacked<'a>(mut source: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let mut start = Vec::new();
-    let mut buffer = [0; 1024];
-    while start.len() < MIN_HEADER_BYTES && !start.contains(&b'\n') {
-        match source.read(&mut buffer) {
-            Ok(0) => {
-                // A terminal reports its end only once.
-                *source = Box::new(io::empty());
-                break;
-            }
-            Ok(count) => start.extend_from_slice(&buffer[..count]),
-            Err(error) if error.kind() == ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(start)
-}
-
-fn prepend(start: Vec<u8>, rest: Source<'_>) -> Source<'_> {
-    Box::new(Cursor::new(start).chain(rest))
+    source.by_ref().take(GZIP_SIGNATURE.len() as u64).read_to_end(&mut start)?;
+    let is_packed = start == GZIP_SIGNATURE;
+    let source = Cursor::new(start).chain(source);
+    Ok(if is_packed { Box::new(MultiGzDecoder::new(source)) } else { Box::new(source) })
 }

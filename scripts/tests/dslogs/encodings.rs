@@ -17,7 +17,6 @@ fn filters_apply_to_saved_logs() {
         |prefix| LINES.lines().map(|line| format!("{prefix}{line}\r\n")).collect::<String>();
     let entry = stdout_of(&["--command", "1"], LINES);
     for log in [
-        utf16(LINES),
         utf16(&format!("\u{feff}{LINES}")),
         format!("\u{feff}{LINES}").into(),
         LINES.replace("CMIT", "\x1b[32mCMIT\x1b[0m").into(),

@@ -113,7 +113,8 @@ fn shards_are_merged() {
         sandbox.run(&arguments).assert(1, &[]);
     }
     // The `>` of Windows PowerShell saves a file in UTF-16.
-    let utf16 = Vec::from_iter(sandbox.read("2.json").encode_utf16().flat_map(u16::to_le_bytes));
+    let text = format!("\u{feff}{}", sandbox.read("2.json"));
+    let utf16 = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
     std::fs::write(sandbox.path("2.json"), utf16).unwrap();
     let files = "merge 1.json 2.json 3.json --json all.json";
     let output = ChildOutput::new(sandbox.bare_command(files).output().unwrap());

@@ -240,7 +240,8 @@ mod tests {
             assert!(error.starts_with("course/crates.toml:4: "), "{line}: {error}");
             assert!(error.contains(cause) && !error.contains('\n'), "{line}: {error}");
         }
-        let utf16 = "[dependencies]\r\nmine.path = 'a'".encode_utf16().flat_map(u16::to_le_bytes);
+        let utf16 =
+            "\u{feff}[dependencies]\r\nmine.path = 'a'".encode_utf16().flat_map(u16::to_le_bytes);
         fs::write(kit.path().join(CRATES_TOML), Vec::from_iter(utf16)).unwrap();
         assert!(allowed_crates(kit.path()).unwrap_err().starts_with("course/crates.toml:2: "));
     }

@@ -15,8 +15,6 @@ fn a_script_runs_until_its_first_error_and_the_data_stays() {
     let error = "error: line 2: there is no node s7: the nodes are s0 s1 s2\n";
     assert_eq!(store.script("", "heal\nkill s7\nput k lost").unwrap_err(), error);
     assert_eq!(store.ok("get k"), "a b-1\n");
-    let in_utf16 = "g\0e\0t\0 \0k\0\r\0\n\0";
-    assert_eq!(store.script("", in_utf16).unwrap(), "a b-1\n");
     assert!(store.error("kill leader").starts_with("error: no cluster runs in "));
     store.program = KVRAFT1;
     assert!(store.error("get k").contains(" has the data of kvraft: "));
