@@ -49,7 +49,7 @@
 //!
 //! A line passes through these modules: `input` reads it, `line` parses it with `topic` and
 //! `timestamp`, `filter` decides whether to show it, and `printer` prints it. `layout` chooses its
-//! column, and `wrap` breaks it into rows. `args` is the command line, and `bundle` reads the
+//! column, and `printer` wraps it. `args` is the command line, and `bundle` reads the
 //! folder of a failed run.
 //!
 //! For `--command`, `step` parses the steps of entries from debug lines, `trace` reads them from a
@@ -78,7 +78,6 @@ mod timeline;
 mod timestamp;
 mod topic;
 mod trace;
-mod wrap;
 
 use std::io::{self, BufWriter, ErrorKind, IsTerminal, Write};
 use std::process::ExitCode;

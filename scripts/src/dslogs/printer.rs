@@ -8,8 +8,8 @@ use super::layout::Columns;
 use super::line::{DebugLine, Line, strip_line_end};
 use super::timestamp::Timestamp;
 use super::topic::{self, Topic};
-use super::wrap::WrappedLines;
 use printing::escape;
+use textwrap::{Options, WordSplitter};
 
 /// The output settings.
 #[derive(Clone, Copy, Debug)]
@@ -172,13 +172,14 @@ impl<W: Write> Printer<W> {
         let position = columns.position(peer, self.style.width);
         self.text.clear();
         escape(message, ' ', &mut self.text);
-        for row in WrappedLines::new(&self.text, position.width) {
+        let options = Options::new(position.width).word_splitter(WordSplitter::NoHyphenation);
+        for row in textwrap::wrap(&self.text, options) {
             // Write a space after the label, even if the label is too long for the margin.
             let min_gap = usize::from(!label.is_empty() && !label.ends_with(' '));
             self.out.write_all(label.as_bytes())?;
             let gap = position.indent.saturating_sub(label.len()).max(min_gap);
             pad(&mut self.out, gap, self.style, position.indent)?;
-            write_line(&mut self.out, self.codes.for_topic(topic), row)?;
+            write_line(&mut self.out, self.codes.for_topic(topic), &row)?;
             label = "";
         }
         Ok(())
@@ -293,6 +294,15 @@ mod tests {
             render_in_columns(3, false, log),
             "VOTE S0\n     votes\n     for S1\n\
              VOTE                 S2 gets\n                     it all\n"
+        );
+    }
+
+    #[test]
+    fn long_words_and_wide_characters_stay_in_their_column() {
+        let log = "000001 VOTE S0 0123456789\n000002 VOTE S0 日本語です\n";
+        assert_eq!(
+            render_in_columns(3, false, log),
+            "VOTE S0\n     0123456\n     789\nVOTE S0\n     日本語\n     です\n"
         );
     }
 
