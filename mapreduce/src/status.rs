@@ -10,11 +10,9 @@
 //! and the job also runs without a ledger.
 
 mod audience;
-mod http;
 mod ledger;
 mod page;
 mod snapshot;
-mod visitor;
 
 pub use crate::deprecated::status::*;
 pub use ledger::Ledger;

@@ -4,6 +4,8 @@
 //! archive. Therefore the error message escapes control characters. If an
 //! argument is wrong because it is not UTF-8, the message names this argument.
 
+pub mod http;
+
 use std::ffi::OsString;
 use std::time::Duration;
 
@@ -46,28 +48,12 @@ pub fn matches(
 ///
 /// If the text is neither. The error is a message for the user.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    let seconds = text.parse().ok().or_else(|| parse_with_units(text));
-    let duration = seconds.and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
+    let duration = match text.parse() {
+        Ok(seconds) => Duration::try_from_secs_f64(seconds).ok(),
+        Err(_) => humantime::parse_duration(text).ok(),
+    };
     duration
         .ok_or_else(|| "expected seconds or a time with units, such as 1.5, 45s or 1m30s".into())
-}
-
-/// Returns the seconds in a sequence of numbers with units.
-fn parse_with_units(text: &str) -> Option<f64> {
-    let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
-    let (unit, rest) = rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
-    let seconds = match unit {
-        "ns" => 1e-9,
-        "us" | "µs" => 1e-6,
-        "ms" => 1e-3,
-        "s" | "sec" => 1.0,
-        "m" | "min" => 60.0,
-        "h" => 3600.0,
-        "d" => 86_400.0,
-        _ => return None,
-    };
-    let number = number.trim().parse().ok().filter(|number: &f64| *number >= 0.0)?;
-    Some(number * seconds + if rest.is_empty() { 0.0 } else { parse_with_units(rest)? })
 }
 
 fn report_and_exit(
@@ -163,7 +149,7 @@ mod tests {
         {
             assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
-        for text in ["", "s", "-1", "-1s", "1m-5s", "1m30", "5 years", "inf", "1e30"] {
+        for text in ["", "s", "-1", "-1s", "1m-5s", "1m30", "5 miles", "inf", "1e30"] {
             duration(text).expect_err(text);
         }
     }

@@ -3,20 +3,17 @@
 use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
-use std::thread;
 
-use labrpc_socket::Acceptor;
+use arguments::http::{self, Request, Response};
 use parking_lot::Mutex;
 
 use super::audience::Audience;
-use super::http::{self, Response};
 use super::ledger::Ledger;
 use super::snapshot::Phase;
 
-/// The maximum number of connections at the same time, which limits the
-/// coordinator's memory. When another connection comes, the server closes the
-/// oldest one.
-const VISITORS: usize = 16;
+/// Allows the page only to run its own script, and to fetch the next status.
+const SECURITY_POLICY: &str = "default-src 'none'; connect-src 'self'; style-src 'unsafe-inline'; \
+                               script-src 'unsafe-inline'; frame-ancestors 'none'; base-uri 'none'";
 
 /// The page: a single file that loads nothing except `/status.json`.
 const PAGE: &str = include_str!("page.html");
@@ -67,35 +64,32 @@ impl StatusPage {
         let url = self.url();
         let StatusPage { listener, audience, .. } = self;
         let watched = Arc::clone(&audience);
-        let accept = move || {
-            Acceptor::new(VISITORS).accept_all(&listener.into(), move |connection| {
-                let mut ended = false;
-                // Ignore the error: a failed connection affects only its own
-                // visitor.
-                let sent =
-                    http::serve_connection(connection, |path| answer(path, &ledger, &mut ended));
-                watched.record_request(sent.is_ok() && ended);
-            });
-        };
-        thread::Builder::new()
-            .name("status listener".to_owned())
-            .spawn(accept)
-            .map_err(|error| format!("cannot serve {url}: {error}"))?;
+        http::serve(listener, move |request| {
+            let mut ended = false;
+            let response = answer(&request, &ledger, &mut ended);
+            let sent = request.respond(&response);
+            watched.record_request(sent.is_ok() && ended);
+        })
+        .map_err(|error| format!("cannot serve {url}: {error}"))?;
         Ok(audience)
     }
 }
 
-/// Returns the response for a path. Sets `ended` if the response says how the job
+/// Returns the response to a request. Sets `ended` if the response says how the job
 /// ended.
-fn answer(path: &str, ledger: &Mutex<Ledger>, ended: &mut bool) -> Option<Response> {
-    match path {
-        "/" => Some(Response { kind: "text/html; charset=utf-8", body: PAGE.into() }),
+fn answer(request: &Request<'_>, ledger: &Mutex<Ledger>, ended: &mut bool) -> Response {
+    if !matches!(request.method.as_str(), "GET" | "HEAD") {
+        return http::wrong_method("GET, HEAD");
+    }
+    match request.path.as_str() {
+        "/" => Response::ok("text/html", PAGE.into())
+            .with_header("Content-Security-Policy", SECURITY_POLICY),
         "/status.json" => {
             let status = ledger.lock().status();
             *ended = matches!(status.phase, Phase::Done | Phase::Failed);
-            let body = serde_json::to_vec(&status).expect("a status is plain data");
-            Some(Response { kind: "application/json", body })
+            let json = serde_json::to_string(&status).expect("a status is plain data");
+            Response::ok("application/json", json)
         }
-        _ => None,
+        _ => http::refusal("404 Not Found", "the paths are / and /status.json"),
     }
 }

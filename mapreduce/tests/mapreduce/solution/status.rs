@@ -139,7 +139,7 @@ fn http_requests_get_the_right_status() {
     tester::test_in_real_time("Test: HTTP requests get the right status", |_| {
         let place = Place::new(2, 2000);
         let (_coordinator, address) = coordinator_with_page(&place);
-        let long_line = format!("GET /{} HTTP/1.1\r\nHost: localhost\r\n\r\n", "x".repeat(9000));
+        let long_line = format!("GET /{} HTTP/1.1\r\nHost: localhost\r\n\r\n", "x".repeat(70_000));
         let many = format!("GET / HTTP/1.1\r\nHost: localhost\r\n{}\r\n", "X: y\r\n".repeat(64));
         let endless = format!("GET / HTTP/1.1\r\nX: {}", "x".repeat(100_000));
         for (words, line) in [
@@ -156,11 +156,11 @@ fn http_requests_get_the_right_status() {
             ("GET / HTTP/1.0\r\nHost: localhost\r\nhost: evil\r\n\r\n", "400 Bad Request"),
             ("GET / HTTP/1.1\r\nHost:\r\n\r\n", "403 Forbidden"),
             ("GET / HTTP/3.0\r\nHost: localhost\r\n\r\n", "400 Bad Request"),
-            (&long_line, "400 Bad Request"),
-            (&many, "400 Bad Request"),
+            (&long_line, "431 Request Header Fields Too Large"),
+            (&many, "431 Request Header Fields Too Large"),
             ("GET / HTTP/1.1\r\nHost: elsewhere.example\r\n\r\n", "403 Forbidden"),
             ("\u{16}\u{3}\u{1}\r\n\r\n", "400 Bad Request"),
-            (&endless, "400 Bad Request"),
+            (&endless, "431 Request Header Fields Too Large"),
         ] {
             let answer = visit(&address, words.as_bytes()).expect("an answer");
             let begin = &words[..words.len().min(50)];
@@ -185,8 +185,6 @@ fn slow_visitors_do_not_affect_the_job() {
         place.inputs[0] = odd;
         let (coordinator, address) = coordinator_with_page(&place);
         let mut visitors = Vec::new();
-        // Open as many connections as the page serves at the same time. When
-        // the next visitor comes, the page closes the oldest connection.
         for number in 0..16 {
             let mut stream = TcpStream::connect(&address).expect("the server listens");
             let half: &[u8] = if number % 2 == 0 { b"" } else { b"GET /stat" };
