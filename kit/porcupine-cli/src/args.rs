@@ -29,8 +29,8 @@ impl fmt::Display for ModelName {
 /// Checks whether histories are linearizable.
 ///
 /// Exit status: 0 if all histories are linearizable; 1 if a history is not
-/// linearizable; 2 if a limit ended the check, if the input is invalid, or if
-/// the output cannot be written.
+/// linearizable; 2 if a limit ended the check, if the input is invalid or
+/// ambiguous, or if the output cannot be written.
 #[derive(Debug, Parser)]
 #[command(name = "porcupine", version)]
 pub(crate) struct Args {
@@ -56,6 +56,10 @@ pub(crate) struct Args {
     /// Take all operations as those of one register, even if its values look like [key value]
     #[arg(long)]
     pub(crate) one_register: bool,
+
+    /// Take each value as [key value], even if the pairs could be the values of one register
+    #[arg(long, conflicts_with = "one_register")]
+    pub(crate) independent: bool,
 
     /// Write an HTML page that shows the history to this file
     #[arg(long, value_name = "FILE")]

@@ -27,15 +27,12 @@ pub(crate) enum HistoryFile {
 }
 
 impl HistoryFile {
-    /// Reads the history in a file. The error is a message of one line.
-    pub(crate) fn read(file: &Path, args: &Args) -> Result<HistoryFile, String> {
+    /// Reads the history in a file. If its keys are a guess, also returns it as the history of one
+    /// register. The error is a message of one line.
+    pub(crate) fn read(file: &Path, args: &Args) -> Result<(Self, Option<Self>), String> {
         let name = escaped_name(file);
         let text = input::read_text(file)?;
-        let message = |LogError { line, what }| match line {
-            0 => format!("--init: {what}"),
-            _ => format!("{name}:{line}: {what}"),
-        };
-        let mut history = History::parse(&text).map_err(message)?;
+        let mut history = History::parse(&text).map_err(|error| error_text(&name, error))?;
         if history.is_empty() {
             let what = match history.skipped() {
                 0 => "so there is nothing to check",
@@ -45,10 +42,23 @@ impl HistoryFile {
         }
         if args.one_register {
             history = history.without_keys();
+        } else if args.independent {
+            history = history.with_keys();
         }
         for field in &args.ignore {
             history = history.without_field(field);
         }
+        let loaded = Self::interpret(&name, &history, args)?;
+        print_notes(&name, &history, args);
+        if !history.has_guessed_keys() {
+            return Ok((loaded, None));
+        }
+        // If the pairs are not valid values, as in an append, then there is only one reading.
+        Ok((loaded, Self::interpret(&name, &history.without_keys(), args).ok()))
+    }
+
+    /// Selects the model, and converts the events to its operations.
+    fn interpret(name: &str, history: &History, args: &Args) -> Result<Self, String> {
         let loaded = if !args.model.map_or_else(|| history.is_kv(), |it| it == ModelName::Kv) {
             let registers = history.registers(&args.init);
             registers.map(|(model, operations)| HistoryFile::Register(model, operations))
@@ -64,7 +74,8 @@ impl HistoryFile {
                 HistoryFile::Kv
             })
         };
-        let loaded = loaded.map_err(|error| message(error) + &unknown_fields_hint(&history))?;
+        let loaded =
+            loaded.map_err(|error| error_text(name, error) + &unknown_fields_hint(history))?;
         if loaded.operation_count() == 0 {
             return Err(format!("{name}: all operations failed, so there is nothing to check"));
         }
@@ -73,7 +84,6 @@ impl HistoryFile {
                 "{name}: no operation ends with :ok, so there is nothing to check"
             ));
         }
-        print_notes(&name, &history, args);
         Ok(loaded)
     }
 
@@ -136,6 +146,13 @@ impl HistoryFile {
     }
 }
 
+fn error_text(name: &str, LogError { line, what }: LogError) -> String {
+    match line {
+        0 => format!("--init: {what}"),
+        _ => format!("{name}:{line}: {what}"),
+    }
+}
+
 /// Returns a suffix for an error message that lists the history's unknown fields, if any.
 fn unknown_fields_hint(history: &History) -> String {
     const MAX_LISTED_FIELDS: usize = 10;
@@ -150,18 +167,12 @@ fn unknown_fields_hint(history: &History) -> String {
     )
 }
 
-/// Prints notes about skipped lines, guessed keys and renumbered clients.
+/// Prints notes about skipped lines and renumbered clients.
 fn print_notes(name: &str, history: &History, args: &Args) {
     match history.skipped() {
         0 => {}
         1 => printing::error_line!("{name}: 1 line is not an operation"),
         skipped => printing::error_line!("{name}: {skipped} lines are not operations"),
-    }
-    if history.has_guessed_keys() {
-        printing::error_line!(
-            "{name}: each value counts as [key value]; if one register holds these pairs, pass \
-             --one-register"
-        );
     }
     // Only a full check names clients.
     for (client, process) in history.named_clients().filter(|_| args.is_full_check()) {

@@ -41,13 +41,27 @@ fn main() -> ExitCode {
 
 /// Checks the given files. Returns the exit status, or a one-line error message.
 fn run(args: &Args) -> Result<u8, String> {
-    let histories: Vec<HistoryFile> =
+    let histories: Vec<_> =
         args.files.iter().map(|file| HistoryFile::read(file, args)).collect::<Result<_, _>>()?;
     let mut results = Vec::new();
-    for (file, loaded) in args.files.iter().zip(&histories) {
+    for (file, (loaded, one_register)) in args.files.iter().zip(&histories) {
         let start = Instant::now();
         let report = loaded.check(args);
         let time = start.elapsed();
+        if let Some(one_register) =
+            one_register.as_ref().filter(|_| report.verdict != Verdict::Unknown)
+        {
+            let other = one_register.check(args).verdict;
+            if other != report.verdict {
+                return Err(format!(
+                    "{}: the history is {} if each value is [key value], but {} if one register \
+                     holds these pairs: pass --independent or --one-register",
+                    escaped_name(file),
+                    output::verdict_text(report.verdict),
+                    output::verdict_text(other)
+                ));
+            }
+        }
         if report.verdict == Verdict::Illegal
             && args.init == "nil"
             && let Some(advice) = loaded.init_hint()

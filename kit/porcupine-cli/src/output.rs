@@ -91,7 +91,7 @@ fn format_totals(results: &[CheckResult]) -> String {
     text + "\n"
 }
 
-fn verdict_text(verdict: Verdict) -> &'static str {
+pub(crate) fn verdict_text(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Ok => "linearizable",
         Verdict::Illegal => "NOT linearizable",

@@ -390,15 +390,32 @@ fn dash_is_the_standard_input() {
 }
 
 #[test]
-fn ambiguous_key_value_pairs_print_a_note() {
-    let dir = TestDir::new(
-        "0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke :write [3 4]\n0 :ok :write [3 4]\n\
-         0 :invoke :read nil\n0 :ok :read [1 2]",
-    );
-    let output = dir.run(&["history"]);
-    assert_eq!(output.status.code(), Some(0));
-    assert!(utf8(output.stderr).ends_with("pass --one-register\n"));
-    dir.stdout(&["--one-register", "history"], 1);
+fn a_verdict_does_not_rest_on_guessed_keys() {
+    let history = |invoked: &str, found: &str| {
+        TestDir::new(&format!(
+            "0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke :write [3 4]\n\
+             0 :ok :write [3 4]\n0 :invoke :read {invoked}\n0 :ok :read {found}"
+        ))
+    };
+    // Jepsen's independent registers, and two histories for which both readings agree.
+    history("[1 nil]", "[1 2]").stdout(&["history"], 0);
+    history("nil", "[3 4]").stdout(&["history"], 0);
+    history("nil", "[3 2]").stdout(&["history"], 1);
+    // Knossos copies the result of a read into its call.
+    for invoked in ["nil", "[1 2]"] {
+        let dir = history(invoked, "[1 2]");
+        assert_eq!(
+            dir.expect_error(&["--json", "--page", "page.html", "history"]),
+            "porcupine: history: the history is linearizable if each value is [key value], but NOT \
+             linearizable if one register holds these pairs: pass --independent or --one-register"
+        );
+        assert!(!dir.path("page.html").exists());
+        dir.stdout(&["--independent", "history"], 0);
+        dir.stdout(&["--one-register", "history"], 1);
+    }
+    let dir = TestDir::new("0 :invoke :read nil\n0 :ok :read [1 2]");
+    let error = dir.expect_error(&["--init", "[1 2]", "history"]);
+    assert!(error.contains("is NOT linearizable if each value is"), "{error}");
     assert_eq!(
         dir.expect_error(&["--init", "[", "history"]),
         "porcupine: --init: `[` is not one value of EDN"

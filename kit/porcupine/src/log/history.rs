@@ -36,7 +36,7 @@ enum KeyMode {
     Field,
     /// Each value is a pair `[key value]`.
     Pairs,
-    /// Probably in pairs, but no read is invoked with a key.
+    /// Probably in pairs, but no read is invoked with `[key nil]`, and there is no `:cas`.
     LikelyPairs,
 }
 
@@ -99,12 +99,19 @@ impl<'a> History<'a> {
             || self.events.iter().all(is_kv_event)
     }
 
-    /// Returns whether the values count as pairs `[key value]` of several keys, although they
-    /// could also be the values of one register.
+    /// Returns whether the values count as pairs `[key value]`, although they could also be the
+    /// values of one register. Then [`without_keys`](Self::without_keys) may change the verdict.
     pub fn has_guessed_keys(&self) -> bool {
-        let mut keys = self.events.iter().filter_map(|event| self.key_mode.key_and_value(event).0);
         self.key_mode == KeyMode::LikelyPairs
-            && keys.next().is_some_and(|one| keys.any(|key| key != one))
+    }
+
+    /// Interprets values as `[key value]` pairs, unless the events have the `:key` field.
+    #[must_use]
+    pub fn with_keys(self) -> Self {
+        History {
+            key_mode: if self.key_mode == KeyMode::Field { KeyMode::Field } else { KeyMode::Pairs },
+            ..self
+        }
     }
 
     /// Stops interpreting values as `[key value]` pairs. The `:key` field still applies.
@@ -264,9 +271,9 @@ impl KeyMode {
         if !with_values.all(has_key) {
             return KeyMode::None;
         }
-        let reads_without_key = events.iter().any(|event| invokes_read(event) && !has_key(event));
+        // A `:cas` has the value `[key [old new]]`. One register of pairs would have two pairs.
         let has_cas = events.iter().any(|event| event.function == Function::Cas);
-        if reads_without_key && !has_cas { KeyMode::LikelyPairs } else { KeyMode::Pairs }
+        if has_cas { KeyMode::Pairs } else { KeyMode::LikelyPairs }
     }
 
     /// Returns the key and the value of an event.
