@@ -68,14 +68,25 @@ pub enum TaskError {
         /// if the record can be skipped.
         record: Option<u64>,
     },
+    /// An input file has a NUL byte, or a byte that is not UTF-8.
+    NotText {
+        /// The name of the file, as the user gave it.
+        file: String,
+        /// Where the byte is, and what to do.
+        reason: String,
+        /// The number of the record, if the record can be skipped.
+        record: Option<u64>,
+    },
 }
 
 impl TaskError {
     /// Returns the number of the record that caused the error, if the record can be
     /// skipped.
     pub(crate) fn record(&self) -> Option<u64> {
-        let TaskError::Panicked { record, .. } = self else { return None };
-        *record
+        match self {
+            TaskError::Panicked { record, .. } | TaskError::NotText { record, .. } => *record,
+            _ => None,
+        }
     }
 
     /// Sets the number of the record that caused the error, if the application
@@ -93,6 +104,7 @@ impl TaskError {
         match self {
             TaskError::Panicked { .. } => true,
             TaskError::Input { .. }
+            | TaskError::NotText { .. }
             | TaskError::Folder { .. }
             | TaskError::Output { .. }
             | TaskError::Intermediate { .. }
@@ -105,7 +117,9 @@ impl TaskError {
 impl fmt::Display for TaskError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            TaskError::Input { file, reason } => write!(f, "cannot read input {file}: {reason}"),
+            TaskError::Input { file, reason } | TaskError::NotText { file, reason, .. } => {
+                write!(f, "cannot read input {file}: {reason}")
+            }
             TaskError::Folder { reason } => f.write_str(reason),
             TaskError::Output { file, reason } => write!(f, "cannot write {file}: {reason}"),
             TaskError::Intermediate { file, reason } => write!(f, "cannot read {file}: {reason}"),

@@ -112,6 +112,11 @@ pub enum Event {
     },
     /// All map tasks are done.
     ReducePhaseStarted,
+    /// Before the job's first output, the coordinator has moved those of an earlier job away.
+    OldOutputsMoved {
+        /// A message of one line for the user, which names their new folder.
+        message: String,
+    },
     /// The job ends. Late reports of workers may follow.
     JobEnded {
         /// How the job ended.
@@ -152,6 +157,7 @@ impl Event {
                 )]
             }
             Event::WorkerRefused { reason } => vec![format!("a worker was refused: {reason}")],
+            Event::OldOutputsMoved { message } => vec![message.clone()],
             _ => Vec::new(),
         }
     }

@@ -137,6 +137,10 @@ impl Executor<'_> {
         filter: &mut dyn RecordFilter,
         sink: &mut dyn Sink,
     ) -> Result<(), TaskError> {
+        // An archive of texts may be valid UTF-8. Its headers are not records to skip.
+        if let Some(at) = memchr::memchr(0, bytes) {
+            return Err(not_text(file, bytes, at, None));
+        }
         let mut number = 0;
         for record in records(self.app.records(), bytes) {
             let Record { contents, place } = record.map_err(|place| too_long(file, place))?;
@@ -147,8 +151,9 @@ impl Executor<'_> {
             {
                 continue;
             }
+            let contents = contents.map_err(|at| not_text(file, bytes, at, byte))?;
             number += 1;
-            let map = || self.app.map(self.env, file, &contents, sink);
+            let map = || self.app.map(self.env, file, contents, sink);
             self.call(&format_args!("{task}{place}"), map).map_err(|error| error.at(byte))?;
         }
         add(counts, INPUT_RECORDS, number);
@@ -249,6 +254,15 @@ impl Executor<'_> {
 fn too_long(file: &str, place: Place) -> TaskError {
     let reason = format!("the record is longer than {} MiB", records::LIMIT >> 20);
     TaskError::Input { file: format!("{file}{place}"), reason }
+}
+
+/// Returns the error about the byte at offset `at`, which is NUL or not UTF-8.
+fn not_text(file: &str, bytes: &[u8], at: usize, record: Option<u64>) -> TaskError {
+    let line = 1 + memchr::memchr_iter(b'\n', &bytes[..at]).count();
+    let what = if bytes[at] == 0 { "NUL" } else { "not UTF-8" };
+    let reason =
+        format!("byte {at}, in line {line}, is {what}: unpack or convert the file to UTF-8");
+    TaskError::NotText { file: file.to_owned(), reason, record }
 }
 
 /// Returns the message of a panic. A panic without a text does not come from the

@@ -19,7 +19,6 @@
 //! The worker syncs the file of a reduce task before its report, and the coordinator syncs the
 //! folder after the rename. So the outputs of a job that has succeeded survive a power cut.
 
-use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
@@ -34,6 +33,13 @@ use crate::protocol::{Assignment, JobId, WorkerId};
 
 /// The size of write buffers, in bytes.
 pub(crate) const BUFFER: usize = 1 << 16;
+
+/// The name of the lock file. The name does not begin with `mr-out`, because
+/// scripts collect all files whose names begin with `mr-out`.
+pub(crate) const LOCK: &str = "mr-lock";
+
+/// How the name of each output begins.
+pub(crate) const OUTPUT_PREFIX: &str = "mr-out-";
 
 /// The number of digits of a [`JobId`].
 const JOB_DIGITS: usize = 16;
@@ -56,19 +62,7 @@ pub(crate) fn position_name(job: JobId, worker: WorkerId) -> String {
 
 /// Returns the name of the output of a reduce task.
 pub(crate) fn output_name(reduce: u64) -> String {
-    format!("mr-out-{reduce}")
-}
-
-/// Returns the names in a folder that look like outputs, but are not outputs of a job
-/// with `n_reduce` reduce tasks. The job does not replace these files.
-pub(crate) fn other_outputs(folder: &Path, n_reduce: u64) -> Vec<String> {
-    let ours: BTreeSet<String> = (0..n_reduce).map(output_name).collect();
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    let names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
-    let mut others: Vec<String> =
-        names.filter(|name| name.starts_with("mr-out-") && !ours.contains(name)).collect();
-    others.sort_unstable();
-    others
+    format!("{OUTPUT_PREFIX}{reduce}")
 }
 
 /// Returns the job that a file belongs to, if the file's name has one of the first
@@ -210,16 +204,6 @@ impl From<TaskError> for WriteError {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn other_outputs_are_those_that_a_job_does_not_replace() {
-        let folder = tempfile::tempdir().expect("a folder");
-        for name in ["mr-out-0", "mr-out-2", "mr-out-3", "mr-out-02", "mr-out-tmp", "mr-outs"] {
-            fs::write(folder.path().join(name), "x").expect("there is room");
-        }
-        let others = ["mr-out-02", "mr-out-3", "mr-out-tmp"];
-        assert_eq!(other_outputs(folder.path(), 3), others);
-    }
 
     #[test]
     fn is_old_temporary_rejects_user_files() {

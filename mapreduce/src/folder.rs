@@ -10,6 +10,8 @@
 //! the folder removes the files of dead jobs. That is safe: this next job holds the
 //! lock, so no other job can use the folder.
 
+use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -18,12 +20,9 @@ use std::time::Duration;
 use std::{fmt, process};
 
 use crate::error::TaskError;
+use crate::files::LOCK;
 use crate::protocol::JobId;
-use crate::{files, platform};
-
-/// The name of the lock file. The name does not begin with `mr-out`, because
-/// scripts collect all files whose names begin with `mr-out`.
-const LOCK: &str = "mr-lock";
+use crate::{files, old_outputs, platform};
 
 /// How often a job tries to read the text in another job's lock file. The other job
 /// may not have written the text yet.
@@ -91,7 +90,8 @@ impl JobFolder {
     }
 
     /// Locks a folder for a job that this process runs alone.
-    pub(crate) fn of_this_process(path: &Path) -> Result<Self, TaskError> {
+    pub(crate) fn of_this_process(path: &Path, inputs: &[String]) -> Result<Self, TaskError> {
+        old_outputs::check_inputs(path, inputs).map_err(|reason| TaskError::Folder { reason })?;
         let mut folder = JobFolder::new("no address: a job in one process");
         folder.settle(path).map_err(|error| TaskError::Folder { reason: error.to_string() })?;
         Ok(folder)
@@ -129,6 +129,27 @@ impl JobFolder {
         }
         // Each later worker checks with `belongs_to` that its folder is the same.
         Ok(())
+    }
+
+    /// Returns whether the first worker has decided which folder the job uses.
+    pub(crate) fn is_settled(&self) -> bool {
+        self.settled
+    }
+
+    /// Moves the old outputs that the job will not replace, and returns a message if there were
+    /// any. Call this before each [`publish`](Self::publish); only the first call has an effect.
+    /// So a job that fails earlier leaves the old outputs where they are.
+    pub(crate) fn move_old_outputs(&mut self, n_reduce: u64) -> Result<Option<String>, TaskError> {
+        // Without a valid lock, the outputs may be those of a running job, and `publish` fails.
+        let Some(held) = self.held.as_mut().filter(|held| held.is_valid()) else { return Ok(None) };
+        let Some(at_start) = held.old_outputs.take() else { return Ok(None) };
+        let names = old_outputs::find(&held.folder).unwrap_or(at_start);
+        old_outputs::move_away(&held.folder, names, n_reduce).map_err(|error| {
+            let folder = held.folder.display();
+            TaskError::Folder {
+                reason: format!("cannot move the old outputs in {folder}: {error}"),
+            }
+        })
     }
 
     /// Renames the file of an accepted attempt to the output of its reduce task, and waits
@@ -195,6 +216,9 @@ struct Lock {
     /// The folder, to sync it. It stays open, because idle clients may later take all
     /// descriptors. `None` in a simulation, and if the system forbids it, as Windows does.
     names: Option<File>,
+    /// The names that matched `mr-out-*` at the start, in case there is no descriptor to list the
+    /// folder again. `None` after they were moved.
+    old_outputs: Option<BTreeSet<OsString>>,
 }
 
 impl Lock {
@@ -234,7 +258,8 @@ impl Lock {
                 opened => Some(opened.map_err(io_error)?),
             };
             let names = names.filter(|_| labrt::clock() == labrt::Clock::Real);
-            let lock = Lock { folder: folder.to_owned(), file, names };
+            let old_outputs = Some(old_outputs::find(folder).unwrap_or_default());
+            let lock = Lock { folder: folder.to_owned(), file, names, old_outputs };
             // The previous job may have removed the file between `open` and
             // `try_lock`. Then another job may have created a new file: try again.
             if lock.is_valid() {

@@ -71,6 +71,16 @@ impl Job {
         }
     }
 
+    /// Returns the input files.
+    pub(crate) fn inputs(&self) -> &[String] {
+        &self.files
+    }
+
+    /// Returns the number of reduce tasks.
+    pub(crate) fn n_reduce(&self) -> u64 {
+        self.reduces.len() as u64
+    }
+
     /// Returns the events since the last call, in order.
     pub(crate) fn take_events(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
@@ -363,7 +373,7 @@ impl Job {
     }
 
     /// Ends the job, if it has not ended yet.
-    fn finish(&mut self, end: End) {
+    pub(crate) fn finish(&mut self, end: End) {
         if self.end.is_none() {
             self.end = Some(end.clone());
             self.events.push(Event::JobEnded { end });

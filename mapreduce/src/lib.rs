@@ -97,6 +97,7 @@
 //! * If no worker crashes, panics or is slow, each task is assigned exactly once.
 //! * If a task is done twice, the status and the counters count it only once.
 //! * An `mr-out` file is the whole output of an accepted attempt of this job.
+//! * After a job has succeeded, `mr-out-*` names only its outputs (`old_outputs.rs`).
 //! * Each state transition is one event. The state of the task tables can be
 //!   computed from the events alone (`job/event_fold.rs` checks this).
 //! * The keys of each intermediate file are strictly ascending (`pairs/run.rs`),
@@ -158,6 +159,7 @@
 //! | `pairs/` | pairs in memory and in files, from Map to Reduce |
 //! | `files.rs` | file names, and the files of attempts |
 //! | `folder.rs` | the lock of a folder, outputs, removal of files of dead jobs |
+//! | `old_outputs.rs` | moves the outputs of earlier jobs away, and protects the inputs |
 //! | `counters.rs` | what the library counts |
 //!
 //! The modules around the core add one feature each. The core imports none of them:
@@ -202,6 +204,7 @@ mod input_file;
 mod job;
 mod job_end;
 mod local;
+mod old_outputs;
 mod pairs;
 mod platform;
 mod protocol;

@@ -21,7 +21,8 @@ use crate::protocol::{Assignment, assert_job};
 /// Returns the job's counters. The first panic ends the job, because there are no
 /// retries.
 ///
-/// The intermediate files remain until the next job in the folder removes them.
+/// The intermediate files remain until the next job in the folder removes them. Old outputs
+/// move as in [`sequential`](crate::sequential()).
 ///
 /// # Errors
 ///
@@ -39,11 +40,12 @@ pub fn local(
     n_reduce: usize,
 ) -> Result<Counts, TaskError> {
     assert_job(inputs, n_reduce);
-    let used = JobFolder::of_this_process(folder)?;
-    let executor = Executor { app, env, folder, job: used.job(), job_end: None };
+    let mut used = JobFolder::of_this_process(folder, inputs)?;
+    let job = used.job();
+    let executor = Executor { app, env, folder, job, job_end: None };
     let mut counts = Counts::new();
     let mut run = |assignment: Assignment| {
-        let files = AttemptFiles::new(folder, used.job(), &assignment);
+        let files = AttemptFiles::new(folder, job, &assignment);
         add_all(&mut counts, &executor.run(&assignment, &mut AllRecords)?.counts);
         files.keep();
         Ok::<(), TaskError>(())
@@ -56,6 +58,9 @@ pub fn local(
     for task in 0..n_reduce as u64 {
         let maps = vec![attempt; inputs.len()];
         run(Assignment::Reduce { task, attempt, maps, skip_list: skip_list.clone() })?;
+        if let Some(message) = used.move_old_outputs(n_reduce as u64)? {
+            printing::error_line!("note: {message}");
+        }
         used.publish(task, attempt)?;
     }
     used.free_and_keep_files();

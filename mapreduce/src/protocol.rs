@@ -16,7 +16,7 @@ use crate::error::{Refusal, TaskError};
 
 /// The version of the protocol. The format of [`RegisterArgs`] is the same in all
 /// versions, so that a worker of another version gets a clear error.
-pub const VERSION: &str = concat!("mapreduce ", env!("CARGO_PKG_VERSION"), ", protocol 3");
+pub const VERSION: &str = concat!("mapreduce ", env!("CARGO_PKG_VERSION"), ", protocol 4");
 
 labrpc::service! {
     /// The coordinator, as workers see it.

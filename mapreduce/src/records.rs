@@ -1,6 +1,5 @@
 //! Splits an input file into records. Map is called once for each record.
 
-use std::borrow::Cow;
 use std::fmt;
 
 use mrapps::Records;
@@ -12,8 +11,8 @@ pub(crate) const LIMIT: usize = 16 << 20;
 /// A record and its position in the file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Record<'a> {
-    /// The text of the record, as [`text`] decodes it.
-    pub(crate) contents: Cow<'a, str>,
+    /// The text of the record, or the offset in the file of its first byte that is not UTF-8.
+    pub(crate) contents: Result<&'a str, usize>,
     /// The position of the record.
     pub(crate) place: Place,
 }
@@ -59,16 +58,15 @@ pub(crate) fn records(
     bytes: &[u8],
 ) -> impl Iterator<Item = Result<Record<'_>, Place>> {
     let (whole, lines) = match kind {
-        Records::Files => (Some(Record { contents: text(bytes), place: Place::File }), &[][..]),
+        Records::Files => (Some(Record { contents: text(bytes, 0), place: Place::File }), &[][..]),
         Records::Lines => (None, bytes),
     };
     whole.into_iter().map(Ok).chain(Lines { rest: lines, number: 0, byte: 0 })
 }
 
-/// Decodes UTF-8. Invalid bytes become U+FFFD, as when Go's `range` iterates over a
-/// string. U+FFFD is not a letter.
-fn text(bytes: &[u8]) -> Cow<'_, str> {
-    String::from_utf8_lossy(bytes)
+/// Decodes a record that begins at this offset of its file.
+fn text(bytes: &[u8], offset: usize) -> Result<&str, usize> {
+    str::from_utf8(bytes).map_err(|error| offset + error.valid_up_to())
 }
 
 /// The lines of a file.
@@ -92,7 +90,8 @@ impl<'a> Iterator for Lines<'a> {
         let (line, rest) = self.rest.split_at(end.map_or(self.rest.len(), |end| end + 1));
         self.rest = rest;
         self.number += 1;
-        let place = Place::Line { number: self.number, byte: self.byte };
+        let byte = self.byte;
+        let place = Place::Line { number: self.number, byte };
         self.byte += line.len() as u64;
         // As in `str::lines`, a carriage return before a line feed is part of
         // the line end.
@@ -101,7 +100,7 @@ impl<'a> Iterator for Lines<'a> {
         Some(if line.len() > LIMIT {
             Err(place)
         } else {
-            Ok(Record { contents: text(line), place })
+            Ok(Record { contents: text(line, byte as usize), place })
         })
     }
 }
@@ -116,25 +115,24 @@ mod tests {
             let records: Vec<Record<'_>> = records(Records::Lines, contents.as_bytes())
                 .collect::<Result<_, _>>()
                 .expect("the lines are short");
-            let lines = records.iter().map(|record| record.contents.as_ref());
+            let lines = records.iter().map(|record| record.contents.expect("the line is text"));
             assert!(lines.eq(contents.lines()), "{contents:?}");
             for (index, record) in records.iter().enumerate() {
                 let Place::Line { number, byte } = record.place else { panic!("{record:?}") };
                 assert_eq!(number, index as u64 + 1);
-                assert!(contents[byte as usize..].starts_with(&*record.contents));
+                assert!(contents[byte as usize..].starts_with(record.contents.expect("text")));
             }
         }
     }
 
     #[test]
-    fn bytes_that_are_not_utf8_are_replaced_in_place() {
-        let bytes = b"a\xff\nb\xe2\x82\nc";
-        let whole = records(Records::Files, bytes).next().expect("a file is one record");
-        let whole = whole.expect("a file has no limit").contents.into_owned();
-        let lines = records(Records::Lines, bytes).map(|record| record.expect("the line is short"));
-        let lines: Vec<String> = lines.map(|record| record.contents.into_owned()).collect();
-        assert_eq!(lines, ["a\u{fffd}", "b\u{fffd}", "c"]);
-        assert_eq!(lines.join("\n"), whole);
+    fn a_record_that_is_not_utf8_has_the_offset_in_the_file() {
+        let contents = |kind| {
+            let records = records(kind, b"a\nb\xe2\x82\nc");
+            Vec::from_iter(records.map(|record| record.expect("it is short").contents))
+        };
+        assert_eq!(contents(Records::Files), [Err(3)]);
+        assert_eq!(contents(Records::Lines), [Ok("a"), Err(3), Ok("c")]);
     }
 
     #[test]

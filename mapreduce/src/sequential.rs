@@ -14,7 +14,8 @@ use crate::pairs::{Partition, Run};
 /// This file has one line `key result` for each key, in ascending order of the
 /// keys' bytes.
 ///
-/// Relative names of files are relative to `folder`. `mr-out-0` is written there.
+/// Relative names of files are relative to `folder`. `mr-out-0` is written there. Other files
+/// `mr-out-*` move into a new folder, and a line on the standard error names it.
 ///
 /// # Errors
 ///
@@ -25,7 +26,7 @@ pub fn sequential(
     folder: &Path,
     inputs: &[String],
 ) -> Result<(), TaskError> {
-    let used = JobFolder::of_this_process(folder)?;
+    let mut used = JobFolder::of_this_process(folder, inputs)?;
     let executor = Executor { app, env, folder, job: used.job(), job_end: None };
     let mut counts = Counts::new();
     let map = |(task, file): (u64, &String)| {
@@ -34,5 +35,8 @@ pub fn sequential(
     };
     let runs: Result<Vec<Run>, TaskError> = (0..).zip(inputs).map(map).collect();
     executor.reduce_runs(0, 0, &runs?, &mut counts, &mut AllRecords)?;
+    if let Some(message) = used.move_old_outputs(1)? {
+        printing::error_line!("note: {message}");
+    }
     used.publish(0, 0)
 }

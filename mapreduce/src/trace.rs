@@ -59,6 +59,7 @@ pub(crate) fn step(event: &Event) -> Option<(Option<WorkerId>, Step, String)> {
         Event::WorkerRefused { reason } => (None, "refused", reason.clone()),
         Event::WorkerDismissed { worker } => (Some(*worker), "leaves", String::new()),
         Event::ReducePhaseStarted => (None, "reduces", String::new()),
+        Event::OldOutputsMoved { .. } => return None,
         Event::JobEnded { end } => (None, "ends", end.clone().err().unwrap_or_default()),
     };
     Some((worker, Step(step), text))

@@ -20,8 +20,8 @@ use crate::bad_records::BadRecords;
 use crate::coordinator::{Coordinator, JobOptions, WORKER_LOSSES};
 use crate::counters;
 use crate::event::{Event, Observers};
-use crate::files;
 use crate::folder::{FolderError, JobFolder};
+use crate::old_outputs;
 use crate::protocol::{End, coordinator_service};
 use crate::status::{Ledger, StatusPage};
 
@@ -85,8 +85,9 @@ fn run(mut options: CoordinatorOptions) -> End {
     if options.inputs.len() > 1 && looks_like_socket(first) && !Path::new(first).is_file() {
         options.connection.take_socket(&mut options.inputs);
     }
-    let mut warnings = inputs::check(&options.inputs, options.connection.socket.is_some())?;
-    warnings.extend(other_outputs_warning(options.reduces));
+    let warnings = inputs::check(&options.inputs, options.connection.socket.is_some())?;
+    // The workers usually run here. If they do not, the check is repeated for their folder.
+    old_outputs::check_inputs(Path::new("."), &options.inputs)?;
     let status = options.status.as_deref().map(StatusPage::bind).transpose()?;
     let address = options.connection.address()?;
     let listener = Listener::bind(&address, options.connection.options()?)
@@ -142,20 +143,6 @@ fn run(mut options: CoordinatorOptions) -> End {
     // the job failed.
     let printed = if options.counters { print_counts(&counts) } else { Ok(()) };
     end.and(printed)
-}
-
-/// Returns a warning about files in this folder that look like outputs of this job,
-/// but are not. Programs that read `mr-out-*` would mix them with the real outputs.
-fn other_outputs_warning(reduces: u32) -> Option<String> {
-    let others = files::other_outputs(Path::new("."), reduces.into());
-    Some(match others.as_slice() {
-        [] => return None,
-        [one] => format!("warning: {one} is not an output of this job: remove it"),
-        [first, ..] => format!(
-            "warning: {} files, such as {first}, are not outputs of this job: remove them",
-            others.len()
-        ),
-    })
 }
 
 /// Sends the events of a job to a channel. The observer itself does not print,

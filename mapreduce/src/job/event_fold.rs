@@ -65,6 +65,7 @@ impl Folded {
                 assert!(!self.connected.contains(worker) && !self.done.contains(task));
             }
             Event::WorkerRefused { .. } => unreachable!("no worker is refused"),
+            Event::OldOutputsMoved { .. } => unreachable!("a job alone has no folder"),
             Event::TaskFailed { worker, task, .. } => {
                 self.connected.insert(*worker);
                 self.attempts.remove(&(*task, *worker));

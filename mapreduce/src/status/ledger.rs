@@ -114,7 +114,7 @@ impl Ledger {
             // The event `WorkerLost` came before this event, and has already added the
             // failure.
             Event::TaskLost { .. } => return,
-            Event::WorkerRefused { .. } => {}
+            Event::WorkerRefused { .. } | Event::OldOutputsMoved { .. } => {}
             Event::WorkerLost { worker } => self.lost(now, *worker),
             Event::WorkerDismissed { worker } => self.set(now, *worker, WorkerState::Left),
             Event::ReducePhaseStarted => self.known.phase = Phase::Reduce,

@@ -6,6 +6,7 @@
 //! | `releases` | command lines and hidden tests of earlier releases |
 //! | `reports` | programs that print, and what a failed test shows and keeps |
 //! | `folders` | only one job can use a folder at a time |
+//! | `old_files` | old outputs, inputs and books that are in the way |
 //! | `lost_workers` | how soon lost workers and a lost coordinator are noticed |
 //! | `resource_limits` | a coordinator with too few descriptors or threads, and clients that do not authenticate |
 //! | `status` | the status of a job, and its page |
@@ -24,6 +25,7 @@ mod broken_outputs;
 mod command_lines;
 mod folders;
 mod lost_workers;
+mod old_files;
 mod refinements;
 mod releases;
 mod reports;

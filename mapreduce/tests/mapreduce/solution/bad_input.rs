@@ -116,6 +116,28 @@ fn an_unreadable_input_is_named() {
 }
 
 #[test]
+fn an_input_that_is_not_text_fails_the_job() {
+    tester::test_mostly_waiting("Test: an input that is not text fails the job", |_| {
+        for (app, option, bytes, what) in [
+            ("wc", "--no-backups", &b"good\nM\xfcller\n"[..], "not UTF-8"),
+            ("indexer", "--skip-bad-records", b"good\nM\xfcller\n", "not UTF-8"),
+            ("wc", "--skip-bad-records", b"good\na\0\0ustar\0\ngood\n", "NUL"),
+        ] {
+            let place = Place::new(1, 1000);
+            let input = &place.inputs[0];
+            fs::write(place.job().join(input), bytes).expect("there is room");
+            let (ended, _) = failed_job_of(place.coordinator_with(&[option]), &place, app, |_| {});
+            let error = format!(
+                "mrcoordinator: cannot read input {input}: byte 6, in line 2, is {what}: unpack \
+                 or convert the file to UTF-8\n"
+            );
+            assert_eq!(ended.stderr, error);
+            assert_eq!(place.files("mr-"), [""; 0]);
+        }
+    });
+}
+
+#[test]
 fn a_full_disk_is_reported() {
     tester::test_mostly_waiting("Test: a full disk is reported", |_| {
         let place = Place::with_books();

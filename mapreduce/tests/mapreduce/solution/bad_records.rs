@@ -56,6 +56,21 @@ fn bad_records_are_skipped_and_named() {
     });
 }
 
+#[test]
+fn a_line_that_is_not_utf8_is_skipped() {
+    tester::test_mostly_waiting("Test: a line that is not UTF-8 is skipped", |_| {
+        let place = Place::new(1, 1000);
+        let input = &place.inputs[0];
+        std::fs::write(place.job().join(input), b"good\nM\xfcller\ngood").expect("there is room");
+        let coordinator = place.coordinator_with(&["--skip-bad-records"]);
+        let _worker = place.worker("wc");
+        let ended = coordinator.end_within(LONG);
+        let skipped = format!("skipped a bad record: map task 0, file {input}, line 2 at byte 5\n");
+        assert!(ended.status.success() && ended.stderr.ends_with(&skipped), "{ended:?}");
+        assert_eq!(place.output(), ["good 2"]);
+    });
+}
+
 /// Without the option, no record is skipped.
 #[test]
 fn without_the_option_a_bad_record_fails_the_job() {
