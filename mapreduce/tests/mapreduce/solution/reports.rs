@@ -151,7 +151,7 @@ impl App for Litters {
         if Program::current().is_some() {
             labstd::println!("in Map");
             let file = tempfile::Builder::new().prefix("litter").rand_bytes(0).tempfile_in(".");
-            file.expect("a file").persist("mr-out-old").expect("the file exists");
+            file.expect("a file").persist("mr-outdated").expect("the file exists");
         }
     }
 
@@ -185,6 +185,6 @@ fn show_output_shows_what_a_worker_prints_in_the_simulator() {
 fn the_rename_of_another_crate_is_a_step() {
     let run = || tester::programs::test("Test: a planted failure", litter);
     let Some(output) = ChildTest::new().run(run) else { return };
-    let step = if ARE_WATCHED { "renamed litter to mr-out-old" } else { "cannot watch files" };
-    output.assert_contains(&["mr-out-old is not one of the 1 outputs", step]);
+    let step = if ARE_WATCHED { "renamed litter to mr-outdated" } else { "cannot watch files" };
+    output.assert_contains(&["mr-outdated is not one of the 1 outputs", step]);
 }
