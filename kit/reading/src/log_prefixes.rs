@@ -12,8 +12,9 @@ const PREFIX_PARSERS: [PrefixParser; 4] = [skip_bom, skip_timestamp, skip_ci_ste
 /// Returns a log line as it was originally printed, apart from leading spaces.
 ///
 /// Removes colours, the times of GitHub, GitLab, Jenkins and `docker logs -t`, the job and step of
-/// `gh run view --log`, and the container of `docker compose` and `kubectl logs --prefix`. Colours
-/// between double quotes stay, because they may be a part of a value.
+/// `gh run view --log`, and the container of `docker compose` and `kubectl logs --prefix`. Other
+/// escape sequences go with the colours. All stay between double quotes, because they may be a part
+/// of a value.
 pub fn undecorated(line: &[u8]) -> Cow<'_, [u8]> {
     if line.contains(&ESCAPE) {
         Cow::Owned(without_prefixes(&without_colours(line)).to_vec())
@@ -28,7 +29,11 @@ fn without_colours(line: &[u8]) -> Vec<u8> {
         if is_quoted {
             plain.extend_from_slice(part);
         } else {
-            plain.extend(anstream::adapter::strip_bytes(part).flatten());
+            // anstream would drop bytes that are not UTF-8.
+            for chunk in part.utf8_chunks() {
+                plain.extend(anstream::adapter::strip_str(chunk.valid()).flat_map(str::bytes));
+                plain.extend_from_slice(chunk.invalid());
+            }
         }
         let backslashes = part.iter().rev().skip(1).take_while(|&&byte| byte == b'\\').count();
         is_quoted ^= backslashes % 2 == 0;
