@@ -23,10 +23,6 @@ impl Table {
     pub(super) fn read(path: &Path, is_heading: fn(&str) -> bool) -> Result<Option<Self>> {
         // A pipe can be read only once.
         let raw = if path.is_file() { fs::read(path)? } else { Vec::new() };
-        // The signatures of .xlsx and .ods, and of .xls. Blackboard's .xls files are text.
-        if raw.starts_with(b"PK\x03\x04") || raw.starts_with(b"\xd0\xcf\x11\xe0") {
-            bail!("it is a workbook or an archive: open the roster, and save it as CSV");
-        }
         let text = String::from_utf8(reading::read(path)?);
         let encode: fn(&str) -> Vec<u8> = match raw[..] {
             // Latin-1 preserves the bytes of any legacy code page.
@@ -40,6 +36,9 @@ impl Table {
             _ => |text| text.into(),
         };
         let text = text.unwrap_or_else(|it| it.into_bytes().into_iter().map(char::from).collect());
+        if text.contains('\0') {
+            bail!("it has NUL bytes, as a workbook does: open the roster, and save it as CSV");
+        }
         // Blackboard quotes every cell, and asks for the same in an upload.
         let quotes = if text.starts_with('"') { QuoteStyle::Always } else { QuoteStyle::Necessary };
         let terminator =

@@ -496,7 +496,8 @@ fn a_wrong_roster_is_an_error_that_names_the_cause() {
     let class = Class::new(&[("7.zip", "1")]);
     for (roster, options, cause) in [
         ("7\n8", &[][..], "a heading such as"),
-        ("PK\x03\x04", &[], "save it as CSV"),
+        ("PK\x03\x04\x14\0", &[], "save it as CSV"),
+        ("I\0D\0\n\x007\0", &[], "save it as CSV"),
         ("ID\n", &[], "no students"),
         ("ID\n\"7\n8\n", &[], "row 2 lacks a closing"),
         ("Name,ID\nDoe, J,7", &[], "row 2 has more cells"),
