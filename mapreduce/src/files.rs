@@ -88,7 +88,7 @@ pub(crate) fn read_input(folder: &Path, file: &str) -> Result<Vec<u8>, TaskError
     let input_error =
         |error: io::Error| TaskError::Input { file: file.to_owned(), reason: error.to_string() };
     let path = folder.join(file);
-    check_kind(&path).and_then(|()| reading::read(&path)).map_err(input_error)
+    check_kind(&path).and_then(|()| cli::read(&path)).map_err(input_error)
 }
 
 /// Reads a run that a map task has written.

@@ -75,8 +75,8 @@ impl Writer {
 
 impl Drop for Backup {
     fn drop(&mut self) {
-        let new = reading::read_to_string(&self.path).unwrap_or_default();
-        let old = reading::read_to_string(&self.copy).ok();
+        let new = cli::read_to_string(&self.path).unwrap_or_default();
+        let old = cli::read_to_string(&self.copy).ok();
         let lost = match old.and_then(|old| (self.diff)(&old, &new)) {
             Some(owners) if owners.is_empty() => {
                 let _ = fs::remove_file(&self.copy);

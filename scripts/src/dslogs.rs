@@ -226,7 +226,7 @@ fn print_log(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(
             }
             return Ok(());
         }
-        let plain = reading::undecorated(&text);
+        let plain = cli::undecorated(&text);
         let line = match Line::parse(&plain) {
             Line::Other(_) => Line::Other(&text),
             line => line,

@@ -213,7 +213,7 @@ fn merge(paths: &[PathBuf], files: &Outputs, coverage: bool, colours: Colours) -
     let mut joined: Option<Results> = None;
     for path in paths {
         let name = || escaped_name(path).into_owned();
-        let text = reading::read_to_string(path).with_context(name)?;
+        let text = cli::read_to_string(path).with_context(name)?;
         let results = Results::parse(&text).with_context(name)?;
         match &mut joined {
             None => joined = Some(results),

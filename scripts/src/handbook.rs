@@ -85,7 +85,7 @@ const EXIT_ERROR: u8 = 2;
 
 /// Runs the program.
 pub fn main() -> ExitCode {
-    let options: Options = arguments::parse(std::env::args_os(), EXIT_ERROR.into());
+    let options: Options = cli::parse(std::env::args_os(), EXIT_ERROR.into());
     match run(&options) {
         Ok(0) => ExitCode::SUCCESS,
         Ok(wrong) => {

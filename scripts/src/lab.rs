@@ -49,7 +49,7 @@ enum Exit {
 /// submissions, a scenario has failed or no step matches, and 2 after an error.
 pub fn main() -> ExitCode {
     crate::runner::environment::print_if_runner();
-    let cli: Cli = arguments::parse(grep::args_with_escaped_arrows(), EXIT_ERROR.into());
+    let cli: Cli = cli::parse(grep::args_with_escaped_arrows(), EXIT_ERROR.into());
     run(cli.command).map_or_else(
         |error| {
             printing::error_line!("error: {error:#}");

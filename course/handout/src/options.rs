@@ -25,7 +25,7 @@ pub(crate) struct Options {
 impl Options {
     /// Parses the command line, and exits with `status` if it is invalid.
     pub(crate) fn parse(status: i32) -> Self {
-        let mut found: ArgMatches = arguments::matches(command(), std::env::args_os(), status);
+        let mut found: ArgMatches = cli::matches(command(), std::env::args_os(), status);
         let has_chosen = found.get_flag("walkthroughs") || found.get_flag("no-walkthroughs");
         let mut labs = |name| found.remove_many(name).into_iter().flatten().collect();
         let take = labs("take");

@@ -64,7 +64,7 @@ pub fn main(lab: &'static Lab) -> ExitCode {
     let mut words = std::env::args_os();
     let program = words.next();
     let words = program.into_iter().chain(escape_args::escape::<options::Options>(words));
-    match shell::run(lab, arguments::parse(words, 2)) {
+    match shell::run(lab, cli::parse(words, 2)) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             printing::error_line!("error: {error:#}");

@@ -184,7 +184,7 @@ fn read_commands(lab: &Lab, target: &CommandTarget, timeout: Duration) -> Result
     }
     // A decoder would wait for more input after an empty first line, or after Ctrl-D.
     let input: Box<dyn io::Read> =
-        if is_prompt { Box::new(io::stdin()) } else { Box::new(reading::Text::new(io::stdin())) };
+        if is_prompt { Box::new(io::stdin()) } else { Box::new(cli::Text::new(io::stdin())) };
     let mut input = BufReader::new(input);
     for number in 1.. {
         if is_prompt {
@@ -227,7 +227,7 @@ fn run_line(line: &str, target: &CommandTarget, timeout: Duration) -> Result<boo
         Ok(PromptLine::Run(command)) => target.run(command, timeout)?,
         Ok(PromptLine::Sleep { seconds }) => thread::sleep(seconds),
         Ok(PromptLine::Quit) => return Ok(false),
-        Err(error) if error.use_stderr() => bail!(arguments::one_line(&error)),
+        Err(error) if error.use_stderr() => bail!(cli::one_line(&error)),
         Err(help) => printing::to_stdout(help.to_string()).map_err(Error::msg)?,
     }
     Ok(true)

@@ -84,7 +84,7 @@ pub(crate) struct Args {
     memory: usize,
 
     /// Stop the check after this time, such as 1.5 (seconds), 45s or 2m
-    #[arg(long, value_name = "TIME", value_parser = arguments::duration, allow_negative_numbers = true)]
+    #[arg(long, value_name = "TIME", value_parser = cli::duration, allow_negative_numbers = true)]
     timeout: Option<Duration>,
 
     /// Print how many steps the search took. For this the check uses only one core, so
@@ -100,7 +100,7 @@ pub(crate) struct Args {
 impl Args {
     /// Parses the process's arguments. If they are invalid, prints one line and exits with 2.
     pub(crate) fn from_env() -> Args {
-        arguments::parse_checked(std::env::args_os(), 2, Args::validate)
+        cli::parse_checked(std::env::args_os(), 2, Args::validate)
     }
 
     /// Rejects arguments that contradict each other.

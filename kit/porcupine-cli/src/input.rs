@@ -4,8 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use cli::Text;
 use printing::escaped_name;
-use reading::Text;
 
 /// A file of this size holds about five million operations.
 const MAX_FILE_BYTES: u64 = 1_000_000_000;
@@ -17,7 +17,7 @@ pub(crate) fn read_text(file: &Path) -> Result<String, String> {
     let line_end = if bytes.contains(&b'\n') { b'\n' } else { b'\r' };
     let mut text = String::with_capacity(bytes.len());
     for (number, line) in (1..).zip(bytes.split(|&byte| byte == line_end)) {
-        let line = reading::undecorated(line);
+        let line = cli::undecorated(line);
         let line = str::from_utf8(&line);
         text += line.map_err(|_| format!("{name}:{number}: the line is not UTF-8"))?;
         text.push('\n');

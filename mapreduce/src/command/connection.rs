@@ -86,8 +86,7 @@ impl Connection {
 /// Reads the secret from a file that only the user can access.
 fn read_token(file: &Path) -> Result<String, String> {
     let name = escaped_name(file);
-    let text =
-        reading::read_to_string(file).map_err(|error| format!("token file {name}: {error}"))?;
+    let text = cli::read_to_string(file).map_err(|error| format!("token file {name}: {error}"))?;
     let token = text.trim();
     if token.is_empty() {
         return Err(format!("token file {name} is empty"));

@@ -13,7 +13,7 @@ use mrapps::{App, Counts, ProcessEnv};
 pub(super) fn start<T: Parser>() -> T {
     printing::escape_panics();
     labrpc::logging::init();
-    arguments::parse(std::env::args_os(), 1)
+    cli::parse(std::env::args_os(), 1)
 }
 
 /// Prints the error, if there is one, and returns the exit status.

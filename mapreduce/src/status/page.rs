@@ -4,7 +4,7 @@ use std::io;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::Arc;
 
-use arguments::http::{self, Request, Response};
+use cli::http::{self, Request, Response};
 use parking_lot::Mutex;
 
 use super::audience::Audience;

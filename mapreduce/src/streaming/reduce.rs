@@ -38,7 +38,7 @@ pub fn reduce(
             .map_err(StreamError::Task)?;
         write_pair(&mut out, key, &result)
     };
-    let input = BufReader::new(reading::Text::new(input));
+    let input = BufReader::new(cli::Text::new(input));
     let mut lines = LineReader { input, line: Vec::new(), number: 0 };
     let mut group: Option<KeyValues> = None;
     while let Some((line, key, value)) = lines.next()? {

@@ -86,7 +86,7 @@ pub(crate) struct Args {
 impl Args {
     /// Parses the process's arguments. On an error, prints it and exits with status 2.
     pub(crate) fn from_process() -> Args {
-        arguments::parse_checked(std::env::args_os(), 2, Args::validate)
+        cli::parse_checked(std::env::args_os(), 2, Args::validate)
     }
 
     /// Rejects arguments that contradict each other.

@@ -42,7 +42,7 @@ impl EventCollector {
     pub(crate) fn read_log(&mut self, mut log: Input, groups: &mut Groups) -> io::Result<Vec<u8>> {
         let (mut text, mut seeds) = (Vec::new(), Vec::new());
         while log.read_line(&mut text)? {
-            match Line::parse(&reading::undecorated(&text)) {
+            match Line::parse(&cli::undecorated(&text)) {
                 Line::Debug(line) => self.read_line(&line, groups),
                 Line::Seed(line) => seeds.extend_from_slice(line),
                 Line::Other(_) => {}

@@ -5,8 +5,8 @@ use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use cli::Text;
 use printing::escaped_name;
-use reading::Text;
 
 /// The interval at which dslogs checks a followed file for more lines.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);

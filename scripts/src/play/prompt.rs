@@ -115,8 +115,7 @@ impl Session<'_> {
     }
 
     fn read_pipe(&mut self) -> Result<()> {
-        let mut input =
-            BufReader::new(reading::Text::new(std::io::stdin())).take(MAX_FILE_BYTES + 1);
+        let mut input = BufReader::new(cli::Text::new(std::io::stdin())).take(MAX_FILE_BYTES + 1);
         let mut text = String::new();
         while !self.has_quit && input.read_line(&mut text).context("cannot read the input")? > 0 {
             ensure!(input.limit() > 0, "the input has more than {MAX_FILE_BYTES} bytes");

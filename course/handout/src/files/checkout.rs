@@ -36,7 +36,7 @@ pub(crate) fn without_trailing_whitespace(text: &[u8]) -> Vec<u8> {
 
 /// Reads a text file in any supported encoding, and converts line endings to LF.
 pub(crate) fn read_text(path: &Path) -> Result<String, String> {
-    let text = reading::read_to_string(path).map_err(|error| failed("read", path, &error))?;
+    let text = cli::read_to_string(path).map_err(|error| failed("read", path, &error))?;
     Ok(text.replace("\r\n", "\n"))
 }
 

@@ -63,7 +63,7 @@ impl Address {
         let rest = without_scheme(&self.0);
         let login = rest.rsplit_once('@').map_or("", |(login, _)| login);
         let query = rest.split_once('?').map_or("", |(_, query)| query);
-        let mut message = arguments::without_credentials(message);
+        let mut message = cli::without_credentials(message);
         for part in login.split(':').chain(query.split(['&', '='])) {
             if part.len() >= MIN_TOKEN_BYTES {
                 message = message.replace(part, "***");

@@ -51,7 +51,7 @@ pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
         printing::to_stderr(printing::wrap(ORIGIN_WARNING, printing::columns()));
     }
     let result = update(workspace, &record, &address, is_origin, request);
-    result.map_err(|error| arguments::without_credentials(&error))
+    result.map_err(|error| cli::without_credentials(&error))
 }
 
 fn update(

@@ -32,8 +32,8 @@ const ROOT_FILES: [&str; 7] = [
 const KIT_DIR: &str = "kit";
 
 /// The packages under [`KIT_DIR`] that students get, without their tests.
-const KIT_PACKAGES: [&str; 17] = [
-    "arguments",
+const KIT_PACKAGES: [&str; 16] = [
+    "cli",
     "cluster",
     "handout",
     "labdisk",
@@ -43,7 +43,6 @@ const KIT_PACKAGES: [&str; 17] = [
     "porcupine",
     "porcupine-cli",
     "printing",
-    "reading",
     "record",
     "slips",
     "story",

@@ -23,7 +23,7 @@ impl Table {
     pub(super) fn read(path: &Path, is_heading: fn(&str) -> bool) -> Result<Option<Self>> {
         // A pipe can be read only once.
         let raw = if path.is_file() { fs::read(path)? } else { Vec::new() };
-        let text = String::from_utf8(reading::read(path)?);
+        let text = String::from_utf8(cli::read(path)?);
         let encode: fn(&str) -> Vec<u8> = match raw[..] {
             // Latin-1 preserves the bytes of any legacy code page.
             _ if text.is_err() => {

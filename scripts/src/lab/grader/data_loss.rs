@@ -64,7 +64,7 @@ pub(super) fn check_overwrite(files: &Outputs, names: &BTreeSet<&str>, scope: Sc
     let checked = if scope == Scope::Shard { 1 } else { usize::MAX };
     for (path, parser) in readers.into_iter().take(checked) {
         let Some(path) = path.as_ref().filter(|path| is_regular_file(path)) else { continue };
-        let text = reading::read_to_string(path).unwrap_or_default();
+        let text = cli::read_to_string(path).unwrap_or_default();
         let values = parser(&text).unwrap_or_default();
         let stored = BTreeSet::from_iter(values.owners().filter(|it| values.points(it).is_some()));
         let lost = Vec::from_iter(stored.difference(names));

@@ -91,7 +91,7 @@ fn read_download(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
     entries.sort_by(|one, other| one.name.cmp(&other.name));
     let mut export = None;
     if !teams.is_empty() {
-        let text = reading::read(&metadata).with_context(|| error_context("read", &metadata))?;
+        let text = cli::read(&metadata).with_context(|| error_context("read", &metadata))?;
         let submissions =
             teams.into_iter().map(|(folder, it)| (it.name(&folder), it.submitters)).collect();
         export = Some(Export { digest: scheme::digest([&*text]), submissions });

@@ -213,5 +213,5 @@ pub(super) fn read_teams(metadata: &Path) -> Result<BTreeMap<String, Team>> {
     if !metadata.is_file() {
         return Ok(BTreeMap::new());
     }
-    Ok(yaml_serde::from_str(&String::from_utf8_lossy(&reading::read(metadata)?))?)
+    Ok(yaml_serde::from_str(&String::from_utf8_lossy(&cli::read(metadata)?))?)
 }

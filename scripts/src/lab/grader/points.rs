@@ -23,7 +23,7 @@ impl Points {
     /// Reads the instructor's table, if there is one.
     pub(super) fn read(path: Option<&Path>, edition: &Edition) -> Result<Self> {
         let Some(path) = path else { return Ok(Points::Course) };
-        let text = reading::read_to_string(path).with_context(|| error_context("read", path))?;
+        let text = cli::read_to_string(path).with_context(|| error_context("read", path))?;
         Self::parse(&text, &printing::escaped_name(path), edition)
     }
 

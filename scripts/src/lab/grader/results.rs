@@ -190,7 +190,7 @@ impl Results {
 
     /// Reads a JSON file. A grader that has stopped before its first result leaves an empty one.
     pub(super) fn load(path: &Path) -> Result<Option<Self>> {
-        let text = reading::read(path).with_context(|| error_context("read", path))?;
+        let text = cli::read(path).with_context(|| error_context("read", path))?;
         if text.is_empty() {
             return Ok(None);
         }

@@ -4,8 +4,6 @@
 //! archive. Therefore the error message escapes control characters. If an
 //! argument is wrong because it is not UTF-8, the message names this argument.
 
-pub mod http;
-
 use std::ffi::OsString;
 use std::time::Duration;
 

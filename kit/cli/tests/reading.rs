@@ -2,9 +2,9 @@
 
 use std::io::{self, Cursor, Read, Write};
 
+use cli::{Text, read_all, undecorated};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use reading::{Text, read_all, undecorated};
 
 struct BytewiseReader(Cursor<Vec<u8>>);
 
