@@ -29,8 +29,8 @@ impl fmt::Display for ModelName {
 /// Checks whether histories are linearizable.
 ///
 /// Exit status: 0 if all histories are linearizable; 1 if a history is not
-/// linearizable; 2 if a limit ended the check, if the input is invalid, or if
-/// the output cannot be written.
+/// linearizable; 2 if a limit ended the check, if the input is invalid or
+/// ambiguous, or if the output cannot be written.
 #[derive(Debug, Parser)]
 #[command(name = "porcupine", version)]
 pub(crate) struct Args {
@@ -57,6 +57,10 @@ pub(crate) struct Args {
     #[arg(long)]
     pub(crate) one_register: bool,
 
+    /// Take each value as [key value], even if the pairs could be the values of one register
+    #[arg(long, conflicts_with = "one_register")]
+    pub(crate) independent: bool,
+
     /// Write an HTML page that shows the history to this file
     #[arg(long, value_name = "FILE")]
     pub(crate) page: Option<PathBuf>,
@@ -80,7 +84,7 @@ pub(crate) struct Args {
     memory: usize,
 
     /// Stop the check after this time, such as 1.5 (seconds), 45s or 2m
-    #[arg(long, value_name = "TIME", value_parser = arguments::duration, allow_negative_numbers = true)]
+    #[arg(long, value_name = "TIME", value_parser = cli::duration, allow_negative_numbers = true)]
     timeout: Option<Duration>,
 
     /// Print how many steps the search took. For this the check uses only one core, so
@@ -96,7 +100,7 @@ pub(crate) struct Args {
 impl Args {
     /// Parses the process's arguments. If they are invalid, prints one line and exits with 2.
     pub(crate) fn from_env() -> Args {
-        arguments::parse_checked(std::env::args_os(), 2, Args::validate)
+        cli::parse_checked(std::env::args_os(), 2, Args::validate)
     }
 
     /// Rejects arguments that contradict each other.
