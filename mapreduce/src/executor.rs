@@ -259,9 +259,12 @@ fn too_long(file: &str, place: Place) -> TaskError {
 /// Returns the error about the byte at offset `at`, which is NUL or not UTF-8.
 fn not_text(file: &str, bytes: &[u8], at: usize, record: Option<u64>) -> TaskError {
     let line = 1 + memchr::memchr_iter(b'\n', &bytes[..at]).count();
+    // An offset would not fit a file that has a byte order mark, or is packed.
+    let start = memchr::memrchr(b'\n', &bytes[..at]).map_or(0, |end| end + 1);
+    let column = 1 + String::from_utf8_lossy(&bytes[start..at]).chars().count();
     let what = if bytes[at] == 0 { "NUL" } else { "not UTF-8" };
     let reason =
-        format!("byte {at}, in line {line}, is {what}: unpack or convert the file to UTF-8");
+        format!("column {column} of line {line} is {what}: unpack or convert the file to UTF-8");
     TaskError::NotText { file: file.to_owned(), reason, record }
 }
 

@@ -48,9 +48,8 @@
 //! # Source files
 //!
 //! A line passes through these modules: `input` reads it, `line` parses it with `topic` and
-//! `timestamp`, `filter` decides whether to show it, and `printer` prints it. `layout` chooses its
-//! column, and `printer` wraps it. `args` is the command line, and `bundle` reads the
-//! folder of a failed run.
+//! `timestamp`, `filter` decides whether to show it, `layout` chooses its column, and `printer`
+//! wraps and prints it. `args` is the command line, and `bundle` reads the folder of a failed run.
 //!
 //! For `--command`, `step` parses the steps of entries from debug lines, `trace` reads them from a
 //! bundle's trace, and `collector` merges both into a list of events (`event`). `groups` separates

@@ -48,6 +48,9 @@ pub fn matches(
 pub fn duration(text: &str) -> Result<Duration, String> {
     let duration = match text.parse() {
         Ok(seconds) => Duration::try_from_secs_f64(seconds).ok(),
+        // For humantime, `1M` is a month. The user probably means a minute.
+        Err(_) if text.contains('M') => None,
+        Err(_) if text.starts_with('.') => humantime::parse_duration(&format!("0{text}")).ok(),
         Err(_) => humantime::parse_duration(text).ok(),
     };
     duration
@@ -147,7 +150,8 @@ mod tests {
         {
             assert_eq!(duration(text), Ok(Duration::from_millis(millis)), "{text}");
         }
-        for text in ["", "s", "-1", "-1s", "1m-5s", "1m30", "5 miles", "inf", "1e30"] {
+        assert_eq!(duration(".5s"), Ok(Duration::from_millis(500)));
+        for text in ["", "s", ".s", "1M", "-1", "-1s", "1m-5s", "1m30", "5 miles", "inf", "1e30"] {
             duration(text).expect_err(text);
         }
     }

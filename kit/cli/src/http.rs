@@ -3,12 +3,14 @@
 //! The parser is `httparse`. HTTP server crates with their own accept loop do not fit here: some
 //! have no timeouts or size limits, and others do not report the port that the system chose.
 
+use std::collections::VecDeque;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
 use std::net::{IpAddr, Shutdown, TcpListener, TcpStream};
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
+/// At this limit, a new connection replaces the oldest one that has not sent its request yet.
 const MAX_CONNECTIONS: usize = 32;
 
 /// A browser also sends the cookies of all other servers on this machine.
@@ -66,23 +68,35 @@ pub fn serve(
 ) -> io::Result<()> {
     let handle = Arc::new(handle);
     let accept_all = move || {
+        let mut idle = VecDeque::<Weak<TcpStream>>::new();
         for stream in listener.incoming() {
-            let Ok(stream) = stream else {
+            let Ok((copy, stream)) = stream.and_then(|it| Ok((Arc::new(it.try_clone()?), it)))
+            else {
                 thread::sleep(RETRY_DELAY);
                 continue;
             };
+            idle.retain(|it| it.strong_count() > 0);
             // This loop and each connection hold one reference.
             if Arc::strong_count(&handle) > MAX_CONNECTIONS {
-                let why = format!("the server has {MAX_CONNECTIONS} connections: try again");
-                _ = refusal("503 Service Unavailable", &why).send(&stream, true);
-                continue;
+                let Some(oldest) = idle.pop_front().and_then(|it| it.upgrade()) else {
+                    let why = format!("the server has {MAX_CONNECTIONS} requests: try again");
+                    _ = refusal("503 Service Unavailable", &why).send(&stream, true);
+                    continue;
+                };
+                _ = oldest.shutdown(Shutdown::Both);
             }
+            idle.push_back(Arc::downgrade(&copy));
             // A browser opens connections that it does not use, so each one needs a thread.
             // If there is none, the connection closes.
             let handle = Arc::clone(&handle);
-            _ = thread::Builder::new().spawn(move || match Request::read(&stream) {
-                Ok(request) => handle(request),
-                Err(refusal) => _ = refusal.send(&stream, true),
+            _ = thread::Builder::new().spawn(move || {
+                let request = Request::read(&stream);
+                // The connection is no longer idle.
+                drop(copy);
+                match request {
+                    Ok(request) => handle(request),
+                    Err(refusal) => _ = refusal.send(&stream, true),
+                }
             });
         }
     };

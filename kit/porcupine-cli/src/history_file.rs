@@ -40,9 +40,10 @@ impl HistoryFile {
             };
             return Err(format!("{name}:1: the file has no operations, {what}"));
         }
+        let is_guess = history.has_guessed_keys() && !args.one_register && !args.independent;
         if args.one_register {
             history = history.without_keys();
-        } else if args.independent {
+        } else if args.independent || is_guess {
             history = history.with_keys();
         }
         for field in &args.ignore {
@@ -50,7 +51,7 @@ impl HistoryFile {
         }
         let loaded = Self::interpret(&name, &history, args)?;
         print_notes(&name, &history, args);
-        if !history.has_guessed_keys() {
+        if !is_guess {
             return Ok((loaded, None));
         }
         // If the pairs are not valid values, as in an append, then there is only one reading.

@@ -46,20 +46,26 @@ fn run(args: &Args) -> Result<u8, String> {
     let mut results = Vec::new();
     for (file, (loaded, one_register)) in args.files.iter().zip(&histories) {
         let start = Instant::now();
-        let report = loaded.check(args);
+        let mut report = loaded.check(args);
         let time = start.elapsed();
+        let mut is_ambiguous = false;
         if let Some(one_register) =
             one_register.as_ref().filter(|_| report.verdict != Verdict::Unknown)
         {
             let other = one_register.check(args).verdict;
-            if other != report.verdict {
-                return Err(format!(
+            is_ambiguous = other != report.verdict;
+            if is_ambiguous {
+                printing::error_line!(
                     "{}: the history is {} if each value is [key value], but {} if one register \
                      holds these pairs: pass --independent or --one-register",
                     escaped_name(file),
                     output::verdict_text(report.verdict),
                     output::verdict_text(other)
-                ));
+                );
+                report.verdict = Verdict::Unknown;
+                for partition in &mut report.partitions {
+                    partition.verdict = Verdict::Unknown;
+                }
             }
         }
         if report.verdict == Verdict::Illegal
@@ -68,13 +74,14 @@ fn run(args: &Args) -> Result<u8, String> {
         {
             printing::error_line!("{}: {advice}", escaped_name(file));
         }
-        if let Some(page) = &args.page {
+        if !is_ambiguous && let Some(page) = &args.page {
             let written = loaded.save_page(&file.to_string_lossy(), &report, page);
             written
                 .map_err(|error| format!("{}: cannot be written: {error}", escaped_name(page)))?;
         }
         let (model, operations) = (loaded.model(), loaded.operation_count());
-        let reason = if args.is_full_check() { loaded.explain(&report) } else { None };
+        let reason =
+            if args.is_full_check() && !is_ambiguous { loaded.explain(&report) } else { None };
         results.push(CheckResult { file: file.clone(), model, operations, report, reason, time });
     }
     let text = if args.json {

@@ -390,6 +390,43 @@ fn dash_is_the_standard_input() {
 }
 
 #[test]
+fn an_ambiguous_history_is_not_decided_and_others_get_their_verdicts() {
+    for (first, second, invoked) in
+        [("[1 nil]", "[2 5]", "[1 nil]"), ("[[1 1] 2]", "[[1 2] 4]", "nil")]
+    {
+        let dir = TestDir::new(&format!(
+            "0 :invoke :write {first}\n0 :ok :write {first}\n0 :invoke :write {second}\n\
+             0 :ok :write {second}\n0 :invoke :read {invoked}\n0 :ok :read {first}"
+        ));
+        dir.stdout(&["--independent", "history"], 0);
+        dir.stdout(&["--one-register", "history"], 1);
+        assert_eq!(dir.run(&["history"]).status.code(), Some(2), "{first}");
+        fs::write(dir.path("good"), "0 :invoke :read nil\n0 :ok :read nil").expect("there is room");
+        fs::write(dir.path("bad"), STALE_READ).expect("there is room");
+        let output = dir.run(&["good", "history", "bad"]);
+        assert_eq!(output.status.code(), Some(1));
+        let table = utf8(output.stdout);
+        assert!(table.ends_with("1 linearizable, 1 NOT linearizable, 1 not decided\n"), "{table}");
+    }
+}
+
+#[test]
+fn a_history_that_is_only_partly_text_is_an_error() {
+    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
+    let write = b"0 :invoke :write 1\n0 :ok :write 1\n".to_vec();
+    let dir = TestDir::new("");
+    for (parts, error) in [
+        ([write.clone(), utf16("0 :invoke :read nil\n0 :ok :read 2\n")], "3: the line has a NUL"),
+        ([b"a.log\0\0ustar  \0".to_vec(), write], "1: the line has a NUL"),
+        ([utf16("\u{feff}0 :invoke :write \"a"), b"\0\xd8\"\0".to_vec()], "line 1 is not UTF-16"),
+    ] {
+        fs::write(dir.path("history"), parts.concat()).expect("there is room");
+        let found = dir.expect_error(&["history"]);
+        assert!(found.contains(error), "{found}");
+    }
+}
+
+#[test]
 fn a_verdict_does_not_rest_on_guessed_keys() {
     let history = |invoked: &str, found: &str| {
         TestDir::new(&format!(
@@ -404,17 +441,20 @@ fn a_verdict_does_not_rest_on_guessed_keys() {
     // Knossos copies the result of a read into its call.
     for invoked in ["nil", "[1 2]"] {
         let dir = history(invoked, "[1 2]");
+        let output = dir.run(&["--json", "--page", "page.html", "history"]);
         assert_eq!(
-            dir.expect_error(&["--json", "--page", "page.html", "history"]),
-            "porcupine: history: the history is linearizable if each value is [key value], but NOT \
-             linearizable if one register holds these pairs: pass --independent or --one-register"
+            utf8(output.stderr),
+            "history: the history is linearizable if each value is [key value], but NOT \
+             linearizable if one register holds these pairs: pass --independent or --one-register\n"
         );
+        assert_eq!(output.status.code(), Some(2));
+        assert!(!utf8(output.stdout).contains("\"ok\""));
         assert!(!dir.path("page.html").exists());
         dir.stdout(&["--independent", "history"], 0);
         dir.stdout(&["--one-register", "history"], 1);
     }
     let dir = TestDir::new("0 :invoke :read nil\n0 :ok :read [1 2]");
-    let error = dir.expect_error(&["--init", "[1 2]", "history"]);
+    let error = utf8(dir.run(&["--init", "[1 2]", "history"]).stderr);
     assert!(error.contains("is NOT linearizable if each value is"), "{error}");
     assert_eq!(
         dir.expect_error(&["--init", "[", "history"]),

@@ -9,7 +9,8 @@ use super::line::{DebugLine, Line, strip_line_end};
 use super::timestamp::Timestamp;
 use super::topic::{self, Topic};
 use printing::escape;
-use textwrap::{Options, WordSplitter};
+use textwrap::core::{Word, display_width};
+use textwrap::{Options, WordSeparator, WordSplitter};
 
 /// The output settings.
 #[derive(Clone, Copy, Debug)]
@@ -172,8 +173,13 @@ impl<W: Write> Printer<W> {
         let position = columns.position(peer, self.style.width);
         self.text.clear();
         escape(message, ' ', &mut self.text);
-        let options = Options::new(position.width).word_splitter(WordSplitter::NoHyphenation);
-        for row in textwrap::wrap(&self.text, options) {
+        let at_spaces = Options::new(position.width)
+            .word_splitter(WordSplitter::NoHyphenation)
+            .break_words(false);
+        let at_marks = at_spaces.clone().word_separator(WordSeparator::Custom(split_after_marks));
+        // A row is still too long if it is one long word.
+        let rows = textwrap::wrap(&self.text, at_spaces);
+        for row in rows.iter().flat_map(|row| textwrap::wrap(row, &at_marks)) {
             // Write a space after the label, even if the label is too long for the margin.
             let min_gap = usize::from(!label.is_empty() && !label.ends_with(' '));
             self.out.write_all(label.as_bytes())?;
@@ -260,6 +266,13 @@ fn write_line(out: &mut impl Write, code: Option<&str>, text: &str) -> io::Resul
     Ok(())
 }
 
+/// Splits after punctuation, and after wide characters, whose scripts have no spaces between words.
+fn split_after_marks(text: &str) -> Box<dyn Iterator<Item = Word<'_>> + '_> {
+    let is_mark =
+        |it: char| ".,:;=/_-|".contains(it) || display_width(it.encode_utf8(&mut [0; 4])) > 1;
+    Box::new(text.split_inclusive(is_mark).map(Word::from))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -298,11 +311,12 @@ mod tests {
     }
 
     #[test]
-    fn long_words_and_wide_characters_stay_in_their_column() {
-        let log = "000001 VOTE S0 0123456789\n000002 VOTE S0 日本語です\n";
+    fn long_words_break_only_after_punctuation_and_wide_characters() {
+        let log = "000001 VOTE S0 term=123456789 a b.cdef\n000002 VOTE S0 日本語です\n";
         assert_eq!(
             render_in_columns(3, false, log),
-            "VOTE S0\n     0123456\n     789\nVOTE S0\n     日本語\n     です\n"
+            "VOTE S0\n     term=\n     123456789\n     a\n     b.cdef\n\
+             VOTE S0\n     日本語\n     です\n"
         );
     }
 

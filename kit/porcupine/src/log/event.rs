@@ -97,6 +97,11 @@ pub(super) fn parse_all(text: &str) -> Result<(Vec<Event<'_>>, usize), LogError>
         let mut follows_text = false;
         for (line, content) in (1..).zip(text.lines()).filter(|(_, it)| !it.trim().is_empty()) {
             let start = start_of_event(content);
+            // Such a line may hide events. Only a value may have a NUL.
+            if content[..start.unwrap_or(content.len())].contains('\0') {
+                let what = "the line has a NUL byte: unpack or convert the file to UTF-8";
+                return Err(LogError::new(line, what.to_owned()));
+            }
             let is_bare = start.is_some_and(|start| content[..start].trim().is_empty());
             has_prefixes |= start.is_some() && !is_bare;
             // At the end of a log, the analysis repeats operations without the logger's prefix.

@@ -36,8 +36,10 @@ enum KeyMode {
     Field,
     /// Each value is a pair `[key value]`.
     Pairs,
-    /// Probably in pairs, but no read is invoked with `[key nil]`, and there is no `:cas`.
+    /// Probably in pairs, but one register could also hold these pairs.
     LikelyPairs,
+    /// Probably there is one register, but its values could also be pairs with vectors as keys.
+    LikelyNone,
 }
 
 /// An operation's invocation.
@@ -99,10 +101,11 @@ impl<'a> History<'a> {
             || self.events.iter().all(is_kv_event)
     }
 
-    /// Returns whether the values count as pairs `[key value]`, although they could also be the
-    /// values of one register. Then [`without_keys`](Self::without_keys) may change the verdict.
+    /// Returns whether the values could be pairs `[key value]` as well as the values of one
+    /// register. Then [`with_keys`](Self::with_keys) and [`without_keys`](Self::without_keys) may
+    /// give different verdicts.
     pub fn has_guessed_keys(&self) -> bool {
-        self.key_mode == KeyMode::LikelyPairs
+        matches!(self.key_mode, KeyMode::LikelyPairs | KeyMode::LikelyNone)
     }
 
     /// Interprets values as `[key value]` pairs, unless the events have the `:key` field.
@@ -217,7 +220,8 @@ impl<'a> History<'a> {
             returned = Some((end, end_value));
         }
         // A read without an outcome says nothing about any key.
-        if key.is_none() && self.key_mode != KeyMode::None && !(is_read && end.is_none()) {
+        let has_keys = !matches!(self.key_mode, KeyMode::None | KeyMode::LikelyNone);
+        if key.is_none() && has_keys && !(is_read && end.is_none()) {
             return Err(event.error(format!("this :{name} has no key, but other operations have")));
         }
         Ok((Call { event, key, value }, returned))
@@ -253,27 +257,42 @@ impl KeyMode {
         if events.iter().any(|event| event.key != Value::Nil) {
             return KeyMode::Field;
         }
-        let invokes_read =
-            |event: &Event| (event.kind, event.function) == (EventType::Invoke, Function::Read);
-        let reads_key = |event: &Event| matches!(event.value.as_pair(), Some((_, Value::Nil)));
-        if events.iter().any(|event| invokes_read(event) && reads_key(event)) {
-            return KeyMode::Pairs;
+        // Jepsen invokes a read with `[key nil]`. But Knossos copies a result into its call, so
+        // that is a sure sign of keys only if the result is different.
+        let mut calls = BTreeMap::new();
+        for event in events.iter().filter(|event| event.function == Function::Read) {
+            if event.kind == EventType::Invoke {
+                calls.insert(&event.process, &event.value);
+            } else if let Some(call) = calls.remove(&event.process)
+                && matches!(call.as_pair(), Some((_, Value::Nil)))
+                && event.kind == EventType::Ok
+                && event.value != *call
+            {
+                return KeyMode::Pairs;
+            }
         }
-        let has_key = |event: &Event| {
-            let is_plain = |key: &Value| !matches!(key, Value::Nil | Value::List(_));
-            KeyMode::Pairs.key_and_value(event).0.is_some_and(is_plain)
-        };
         // These events have a value in every history: a read's return, and other calls.
-        let mut with_values = events.iter().filter(|event| match event.function {
+        let with_values = events.iter().filter(|event| match event.function {
             Function::Read => event.kind == EventType::Ok,
             _ => event.kind == EventType::Invoke,
         });
-        if !with_values.all(has_key) {
-            return KeyMode::None;
+        let (mut has_vector_key, mut has_plain_key) = (false, false);
+        for event in with_values {
+            match KeyMode::Pairs.key_and_value(event).0 {
+                None | Some(Value::Nil) => return KeyMode::None,
+                Some(Value::List(_)) => has_vector_key = true,
+                Some(_) => has_plain_key = true,
+            }
         }
-        // A `:cas` has the value `[key [old new]]`. One register of pairs would have two pairs.
+        // A `:cas` has the value `[key [old new]]`. In one register of pairs it has two pairs, so
+        // its key would be a vector although those of the writes are not.
         let has_cas = events.iter().any(|event| event.function == Function::Cas);
-        if has_cas { KeyMode::Pairs } else { KeyMode::LikelyPairs }
+        match (has_cas, has_vector_key) {
+            (true, false) => KeyMode::Pairs,
+            (true, true) if has_plain_key => KeyMode::None,
+            (_, true) => KeyMode::LikelyNone,
+            (false, false) => KeyMode::LikelyPairs,
+        }
     }
 
     /// Returns the key and the value of an event.

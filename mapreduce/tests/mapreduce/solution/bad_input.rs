@@ -128,7 +128,7 @@ fn an_input_that_is_not_text_fails_the_job() {
             fs::write(place.job().join(input), bytes).expect("there is room");
             let (ended, _) = failed_job_of(place.coordinator_with(&[option]), &place, app, |_| {});
             let error = format!(
-                "mrcoordinator: cannot read input {input}: byte 6, in line 2, is {what}: unpack \
+                "mrcoordinator: cannot read input {input}: column 2 of line 2 is {what}: unpack \
                  or convert the file to UTF-8\n"
             );
             assert_eq!(ended.stderr, error);

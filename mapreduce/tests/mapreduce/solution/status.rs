@@ -185,13 +185,15 @@ fn slow_visitors_do_not_affect_the_job() {
         place.inputs[0] = odd;
         let (coordinator, address) = coordinator_with_page(&place);
         let mut visitors = Vec::new();
-        for number in 0..16 {
+        // Exceed the limit of 32 connections, so that the server closes the oldest ones.
+        for number in 0..40 {
             let mut stream = TcpStream::connect(&address).expect("the server listens");
             let half: &[u8] = if number % 2 == 0 { b"" } else { b"GET /stat" };
             stream.write_all(half).expect("there is room");
             visitors.push(stream);
         }
-        visitors[0].shutdown(Shutdown::Both).expect("the connection is open");
+        assert_eq!(visitors[0].read(&mut [0]).expect("the server closes the connection"), 0);
+        visitors[39].shutdown(Shutdown::Both).expect("the connection is open");
 
         let end =
             dial(&Address::Unix(place.socket()), Options::default()).expect("the server listens");

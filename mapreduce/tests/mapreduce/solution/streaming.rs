@@ -90,11 +90,14 @@ fn gzip_and_utf16_are_read_and_zip_is_refused() {
             command.args(["wc", "in"]).current_dir(&folder).output().expect("the program starts")
         };
         assert_eq!(mrapp(["map", "wc"], "f", b"\xff\xfer\0a\0i\0n\0").stdout, b"rain\t1\n");
-        let latin_1 = mrapp(["map", "wc"], "f", b"caf\xe9");
-        assert!(latin_1.stderr.starts_with(b"mrapp: cannot read input f: byte 3, in line 1, "));
+        let latin_1 = mrapp(["map", "wc"], "f", b"\xef\xbb\xbfcaf\xe9");
+        assert!(latin_1.stderr.starts_with(b"mrapp: cannot read input f: column 4 of line 1 "));
         assert_eq!(latin_1.status.code(), Some(1));
+        let damaged = mrapp(["reduce", "wc"], "f", b"\xff\xfea\0\x00\xd8\n\0a\0\x01\xd8\n\0");
+        assert!(damaged.stderr.ends_with(b"line 1 is not UTF-16\n"), "{damaged:?}");
+        assert_eq!(damaged.status.code(), Some(1));
         let refused = sequential(b"PK\x03\x04\x14\0");
-        let error = "mrsequential: cannot read input in: byte 5, in line 1, is NUL: \
+        let error = "mrsequential: cannot read input in: column 6 of line 1 is NUL: \
                      unpack or convert the file to UTF-8\n";
         assert_eq!((refused.status.code(), &refused.stderr[..]), (Some(1), error.as_bytes()));
         assert!(sequential(&packed).status.success());
