@@ -1,9 +1,9 @@
 //! Accepts connections, even if clients are slow or the system lacks resources.
 //!
-//! A connection is *pending* until its client completes the handshake or, if it uses a different
-//! protocol, until it closes. At the limit of pending connections, the acceptor closes the oldest
-//! one to accept a new one. It also closes the oldest, and pauses briefly, when the OS runs out of
-//! file descriptors, memory or threads. The acceptor stops only when it is closed.
+//! A connection is *pending* until its client completes the handshake. At the limit of pending
+//! connections, the acceptor closes the oldest one to accept a new one. It also closes the oldest,
+//! and pauses briefly, when the OS runs out of file descriptors, memory or threads. The acceptor
+//! stops only when it is closed.
 
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
@@ -25,7 +25,7 @@ const MAX_SPAWN_ATTEMPTS: u32 = 20;
 
 /// Accepts connections, and keeps a bounded number of them pending.
 #[derive(Debug)]
-pub struct Acceptor {
+pub(crate) struct Acceptor {
     max_pending: usize,
     spawn: SpawnFn,
     state: Mutex<State>,
@@ -40,10 +40,10 @@ struct State {
     pending: BTreeMap<u64, Arc<Socket>>,
 }
 
-/// A connection that has not completed the handshake, or that uses a different protocol. Dropping
-/// this value closes the connection if it is still pending.
+/// A connection that has not completed the handshake. Dropping this value closes the connection if
+/// it is still pending.
 #[derive(Debug)]
-pub struct Pending {
+pub(crate) struct Pending {
     acceptor: Arc<Acceptor>,
     number: u64,
     socket: Arc<Socket>,
@@ -53,10 +53,6 @@ type ConnectionHandler = dyn Fn(&Pending) + Send + Sync;
 
 impl Acceptor {
     /// Returns an acceptor that keeps at most `max_pending` connections pending.
-    pub fn new(max_pending: usize) -> Arc<Self> {
-        Self::with_spawn(max_pending, |job| thread::try_go("connection", job))
-    }
-
     pub(crate) fn with_spawn(max_pending: usize, spawn: SpawnFn) -> Arc<Self> {
         assert!(max_pending > 0, "an acceptor needs room for one pending connection");
         Arc::new(Acceptor {
@@ -69,7 +65,7 @@ impl Acceptor {
 
     /// Accepts connections until the acceptor is closed, and calls `serve` for
     /// each connection on its own thread.
-    pub fn accept_all(
+    pub(crate) fn accept_all(
         self: &Arc<Self>,
         listener: &Socket,
         serve: impl Fn(&Pending) + Send + Sync + 'static,
@@ -91,7 +87,7 @@ impl Acceptor {
     }
 
     /// Stops accepting connections, and closes the pending connections.
-    pub fn close(&self) {
+    pub(crate) fn close(&self) {
         let mut state = self.state.lock();
         state.closed = true;
         state.pending.values().for_each(|socket| shut_down(socket));
@@ -146,12 +142,12 @@ impl Acceptor {
 impl Pending {
     /// Returns the connection's number: 1 for the first accepted connection, then 2,
     /// 3, ...
-    pub fn number(&self) -> u64 {
+    pub(crate) fn number(&self) -> u64 {
         self.number
     }
 
     /// Returns the connection.
-    pub fn socket(&self) -> &Socket {
+    pub(crate) fn socket(&self) -> &Socket {
         &self.socket
     }
 

@@ -9,14 +9,14 @@ use socket2::Socket;
 /// to all operations together. After the deadline, operations fail with
 /// [`ErrorKind::TimedOut`].
 #[derive(Debug)]
-pub struct Timed<'a> {
+pub(crate) struct Timed<'a> {
     socket: &'a Socket,
     deadline: Instant,
 }
 
 impl<'a> Timed<'a> {
     /// Sets the deadline to `limit` from now.
-    pub fn new(socket: &'a Socket, limit: Duration) -> Self {
+    pub(crate) fn new(socket: &'a Socket, limit: Duration) -> Self {
         Timed { socket, deadline: Instant::now() + limit }
     }
 

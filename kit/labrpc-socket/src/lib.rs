@@ -98,8 +98,7 @@
 //! requests. If the system has no file descriptor, memory or thread for a
 //! connection or a call, the server closes the oldest connection that has not completed the
 //! handshake, and continues. A call that gets no thread within a quarter of [`Options::silence`]
-//! ends without a reply. If your program also serves another protocol, such as HTTP, [`Acceptor`]
-//! can limit the connections of that protocol.
+//! ends without a reply.
 //!
 //! # Under the virtual clock
 //!
@@ -128,12 +127,10 @@ mod server;
 #[cfg(all(test, unix))]
 mod tests;
 
-pub use acceptor::{Acceptor, Pending};
 pub use address::{Address, AddressError};
 pub use bind::BindError;
 pub use client::{DialError, dial};
 pub use connection_error::ConnectionError;
-pub use deadline_io::Timed;
 pub use deprecated::*;
 pub use options::Options;
 pub use peer::Peer;
