@@ -34,8 +34,8 @@
 //!   begins with `panic` dslogs prints no more separators, so that no separator
 //!   interrupts a backtrace.
 //! * The line with the seed has no separator above it and stays on top of its log.
-//! * Text from a log cannot control the terminal, because dslogs prints control
-//!   characters as escapes such as `\x1b`. There is one exception: if the output is
+//! * Text from a log cannot control the terminal, because dslogs removes colours and
+//!   prints other control characters as escapes such as `\x1b`. There is one exception: if the output is
 //!   not a terminal, lines that are not debug lines keep their control characters. So
 //!   the output of other programs reaches a file unchanged.
 //! * Any number of servers works. If a server has no column, dslogs adds one by the

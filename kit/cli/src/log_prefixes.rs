@@ -12,40 +12,35 @@ const PREFIX_PARSERS: [PrefixParser; 4] = [skip_bom, skip_timestamp, skip_ci_ste
 /// Returns a log line as it was originally printed, apart from leading spaces.
 ///
 /// Removes colours, the times of GitHub, GitLab, Jenkins and `docker logs -t`, the job and step of
-/// `gh run view --log`, and the container of `docker compose` and `kubectl logs --prefix`. Colours
-/// between double quotes stay, because they may be a part of a value.
+/// `gh run view --log`, and the container of `docker compose` and `kubectl logs --prefix`. Other
+/// control sequences, such as `ESC[2J`, go with the colours. All stay between double quotes, because
+/// they may be a part of a value.
 pub fn undecorated(line: &[u8]) -> Cow<'_, [u8]> {
-    if line.contains(&ESCAPE) || line.contains(&b'^') {
+    // A different sequence, such as `ESC]`, would swallow the rest of the line.
+    let begins_colour = |part: &[u8]| matches!(part.first(), Some(b'[' | b'('));
+    if line.contains(&ESCAPE) && line.split(|&byte| byte == ESCAPE).skip(1).all(begins_colour) {
         Cow::Owned(without_prefixes(&without_colours(line)).to_vec())
     } else {
         Cow::Borrowed(without_prefixes(line))
     }
 }
 
-fn without_colours(mut line: &[u8]) -> Vec<u8> {
-    let mut plain = Vec::with_capacity(line.len());
-    let mut is_quoted = false;
-    while let [first, rest @ ..] = line {
-        if !is_quoted && let Some(rest) = skip_colour(line) {
-            line = rest;
-            continue;
+fn without_colours(line: &[u8]) -> Vec<u8> {
+    let (mut plain, mut is_quoted) = (Vec::new(), false);
+    for part in line.split_inclusive(|&byte| byte == b'"') {
+        if is_quoted {
+            plain.extend_from_slice(part);
+        } else {
+            // anstream would drop bytes that are not UTF-8.
+            for chunk in part.utf8_chunks() {
+                plain.extend(anstream::adapter::strip_str(chunk.valid()).flat_map(str::bytes));
+                plain.extend_from_slice(chunk.invalid());
+            }
         }
-        is_quoted ^= *first == b'"';
-        let is_pair = is_quoted && *first == b'\\' && !rest.is_empty();
-        let (taken, rest) = line.split_at(1 + usize::from(is_pair));
-        plain.extend_from_slice(taken);
-        line = rest;
+        let backslashes = part.iter().rev().skip(1).take_while(|&&byte| byte == b'\\').count();
+        is_quoted ^= backslashes % 2 == 0;
     }
     plain
-}
-
-/// Skips `ESC[1;31m`, and what `grep` and `tput` print with it: `ESC[K` and `ESC(B`. The program
-/// `gh` prints `^[` for `ESC`. Libraries also strip other sequences, with the text inside them.
-fn skip_colour(text: &[u8]) -> Option<&[u8]> {
-    let sequence = text.strip_prefix(&[ESCAPE]).or_else(|| text.strip_prefix(b"^["))?;
-    let Some(numbers) = sequence.strip_prefix(b"[") else { return sequence.strip_prefix(b"(B") };
-    let rest = skip_while(numbers, |byte| byte.is_ascii_digit() || b";:".contains(&byte));
-    rest.strip_prefix(b"m").or_else(|| rest.strip_prefix(b"K"))
 }
 
 fn without_prefixes(mut line: &[u8]) -> &[u8] {

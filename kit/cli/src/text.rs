@@ -1,64 +1,58 @@
 //! Unpacks gzip, and decodes text to UTF-8. Only a byte order mark selects another encoding.
 
-use std::collections::VecDeque;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::io::{self, Cursor, ErrorKind, Read};
 use std::mem;
 use std::path::Path;
 
-use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8};
-use flate2::bufread::GzDecoder;
+use encoding_rs::{Encoding, UTF_8};
+use encoding_rs_io::DecodeReaderBytesBuilder;
+use flate2::read::MultiGzDecoder;
 
 const GZIP_SIGNATURE: &[u8] = b"\x1f\x8b";
-
-const MAX_MARK_BYTES: usize = 3;
 
 /// A stream in UTF-8 without a byte order mark, such as a log that is still being written.
 ///
 /// Its source may be packed with gzip, and may be in UTF-16 with a byte order mark. Invalid UTF-16
-/// is an error, and invalid UTF-8 stays as it is. The first read waits for three bytes.
+/// becomes U+FFFD, and invalid UTF-8 stays as it is. The first read waits for three bytes.
 pub struct Text<'a> {
     source: Box<dyn Read + 'a>,
-    is_lossy: bool,
     has_begun: bool,
 }
 
 impl<'a> Text<'a> {
     /// Wraps a source, and reads nothing yet.
     pub fn new(source: impl Read + 'a) -> Self {
-        Text { source: Box::new(source), is_lossy: false, has_begun: false }
-    }
-
-    /// Like [`new`](Self::new), but invalid UTF-16 becomes U+FFFD. Different values may then look
-    /// the same, so use it only to display text.
-    pub fn lossy(source: impl Read + 'a) -> Self {
-        Text { is_lossy: true, ..Text::new(source) }
+        Text { source: Box::new(source), has_begun: false }
     }
 }
 
 impl Read for Text<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if !mem::replace(&mut self.has_begun, true) {
-            let source = mem::replace(&mut self.source, Box::new(io::empty()));
-            self.source = decoded(source, self.is_lossy)?;
+            let source = unpacked(mem::replace(&mut self.source, Box::new(io::empty())))?;
+            let mut decoder = DecodeReaderBytesBuilder::new();
+            self.source = Box::new(decoder.utf8_passthru(true).strip_bom(true).build(source));
         }
         self.source.read(buffer)
     }
 }
 
-/// Reads a whole source as a [`Text`] does.
+/// Reads a whole source in any form that a [`Text`] accepts. Invalid UTF-8 stays as it is.
 ///
 /// # Errors
 ///
-/// If the source cannot be read or unpacked, or is invalid UTF-16.
-pub fn read_all(source: impl Read) -> io::Result<Vec<u8>> {
-    read_with_capacity(source, 0)
+/// If the source cannot be read or unpacked, or has more than `limit` bytes after unpacking. Also if
+/// it is invalid UTF-16, because the caller could not tell a replaced character from a real U+FFFD.
+pub fn read_all(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
+    read_with_capacity(source, 0, limit)
 }
 
-/// Reads a file as [`read_all`] does, with the same errors.
+/// Reads a file as [`read_all`] does, without a limit.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    read_with_capacity(&file, usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX))
+    let size = usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX);
+    read_with_capacity(&file, size, u64::MAX)
 }
 
 /// Reads a file as [`read`] does. Invalid UTF-8 is an error too.
@@ -66,99 +60,26 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
     io::read_to_string(read(path)?.as_slice())
 }
 
-fn read_with_capacity(source: impl Read, capacity: usize) -> io::Result<Vec<u8>> {
+fn read_with_capacity(source: impl Read, capacity: usize, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     bytes.try_reserve_exact(capacity)?;
-    decoded(source, false)?.read_to_end(&mut bytes)?;
-    Ok(bytes)
-}
-
-fn decoded<'a>(mut source: impl Read + 'a, is_lossy: bool) -> io::Result<Box<dyn Read + 'a>> {
-    let start = read_start(&mut source, GZIP_SIGNATURE.len())?;
-    let is_packed = start == GZIP_SIGNATURE;
-    let mut source: Box<dyn Read> = Box::new(Cursor::new(start).chain(source));
-    if is_packed {
-        source = Box::new(Gzip(GzDecoder::new(Box::new(BufReader::new(source)))));
+    if unpacked(source)?.take(limit.saturating_add(1)).read_to_end(&mut bytes)? as u64 > limit {
+        return Err(ErrorKind::FileTooLarge.into());
     }
-    let mut start = read_start(&mut source, MAX_MARK_BYTES)?;
-    let (encoding, mark_length) = Encoding::for_bom(&start).unwrap_or((UTF_8, 0));
-    let source = Cursor::new(start.split_off(mark_length)).chain(source);
+    let (encoding, mark_length) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
+    bytes.drain(..mark_length);
     if encoding == UTF_8 {
-        return Ok(Box::new(source));
+        return Ok(bytes);
     }
-    Ok(Box::new(Utf16 {
-        source: BufReader::new(source),
-        decoder: encoding.new_decoder_without_bom_handling(),
-        is_lossy,
-        text: VecDeque::new(),
-        line: 1,
-        end: None,
-    }))
+    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
+    let invalid = || io::Error::new(ErrorKind::InvalidData, "the text is not valid UTF-16");
+    Ok(text.ok_or_else(invalid)?.into_owned().into_bytes())
 }
 
-fn read_start(source: impl Read, length: usize) -> io::Result<Vec<u8>> {
+fn unpacked<'a>(mut source: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let mut start = Vec::new();
-    source.take(length as u64).read_to_end(&mut start)?;
-    Ok(start)
-}
-
-/// Unpacks all members of a file. Unlike `MultiGzDecoder`, it accepts the zeros with which `dd` and
-/// `tar` fill their last block.
-struct Gzip<'a>(GzDecoder<Box<dyn BufRead + 'a>>);
-
-impl Read for Gzip<'_> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let explain =
-            |it: io::Error| io::Error::new(it.kind(), format!("cannot unpack gzip: {it}"));
-        loop {
-            let count = self.0.read(buffer).map_err(explain)?;
-            if count > 0 || buffer.is_empty() {
-                return Ok(count);
-            }
-            let rest = self.0.get_mut();
-            match rest.fill_buf()?.first() {
-                None => return Ok(0),
-                Some(0) => rest.consume(1),
-                Some(_) => self.0 = GzDecoder::new(mem::replace(rest, Box::new(io::empty()))),
-            }
-        }
-    }
-}
-
-/// Makes a decoder a reader. The one in `encoding_rs_io` cannot report invalid input.
-struct Utf16<R> {
-    source: R,
-    decoder: Decoder,
-    is_lossy: bool,
-    /// What is decoded, but not read yet.
-    text: VecDeque<u8>,
-    line: usize,
-    /// Why nothing follows `text`.
-    end: Option<DecoderResult>,
-}
-
-impl<R: BufRead> Read for Utf16<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.text.is_empty() && self.end.is_none() {
-            let bytes = self.source.fill_buf()?;
-            let is_last = bytes.is_empty();
-            let mut text = String::with_capacity(2 * bytes.len() + 16);
-            let (result, count) =
-                self.decoder.decode_to_string_without_replacement(bytes, &mut text, is_last);
-            self.source.consume(count);
-            match result {
-                DecoderResult::Malformed(..) if self.is_lossy => text.push('\u{fffd}'),
-                DecoderResult::Malformed(..) => self.end = Some(result),
-                DecoderResult::InputEmpty if is_last => self.end = Some(result),
-                _ => {}
-            }
-            self.line += text.matches('\n').count();
-            self.text = text.into_bytes().into();
-        }
-        if self.text.is_empty() && matches!(self.end, Some(DecoderResult::Malformed(..))) {
-            let why = format!("line {} is not UTF-16", self.line);
-            return Err(io::Error::new(ErrorKind::InvalidData, why));
-        }
-        self.text.read(buffer)
-    }
+    source.by_ref().take(GZIP_SIGNATURE.len() as u64).read_to_end(&mut start)?;
+    let is_packed = start == GZIP_SIGNATURE;
+    let source = Cursor::new(start).chain(source);
+    Ok(if is_packed { Box::new(MultiGzDecoder::new(source)) } else { Box::new(source) })
 }

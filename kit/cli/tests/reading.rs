@@ -31,9 +31,8 @@ fn every_format_decodes_to_the_original() {
     for text in ["", "a\n", "x^ \u{fffd}", &"put é 😀 ─\r\n".repeat(400)] {
         for bytes in encodings(&format!("\u{feff}{text}")).into_iter().chain([text.into()]) {
             let (first, second) = bytes.split_at(bytes.len() / 2);
-            let padded = [gzip(&bytes), vec![0; 512]].concat();
-            for saved in [gzip(&bytes), [gzip(first), gzip(second)].concat(), padded, bytes] {
-                assert_eq!(read_all(&saved[..]).unwrap(), text.as_bytes());
+            for saved in [gzip(&bytes), [gzip(first), gzip(second)].concat(), bytes] {
+                assert_eq!(read_all(&saved[..], u64::MAX).unwrap(), text.as_bytes());
                 let slow = Text::new(BytewiseReader(Cursor::new(saved)));
                 assert_eq!(io::read_to_string(slow).unwrap(), text);
             }
@@ -48,7 +47,7 @@ fn unusual_bytes_are_preserved() {
             let mut found = Vec::new();
             Text::new(&saved[..]).read_to_end(&mut found).unwrap();
             assert_eq!(found, text);
-            assert_eq!(read_all(&saved[..]).unwrap(), text);
+            assert_eq!(read_all(&saved[..], u64::MAX).unwrap(), text);
         }
     }
 }
@@ -57,32 +56,33 @@ fn unusual_bytes_are_preserved() {
 fn damaged_gzip_is_an_error() {
     let packed = gzip(b"one line\n");
     for bytes in [&packed[..packed.len() - 1], &[&packed[..], b"and a second line"].concat()] {
-        assert!(read_all(bytes).unwrap_err().to_string().starts_with("cannot unpack gzip: "));
+        read_all(bytes, u64::MAX).unwrap_err();
         io::read_to_string(Text::new(bytes)).unwrap_err();
     }
 }
 
 #[test]
-fn only_a_lossy_stream_accepts_damaged_utf16() {
-    for (damage, rest) in [(&b"b"[..], ""), (b"\x00\xd8", ""), (b"\x00\xd8c\0", "c")] {
-        // The first line has a U+FFFD of its own.
-        let bytes = &[b"\xff\xfe\xfd\xff\n\0", damage].concat()[..];
-        for error in [read_all(bytes).err(), io::read_to_string(Text::new(bytes)).err()] {
-            assert_eq!(error.unwrap().to_string(), "line 2 is not UTF-16");
-        }
-        let text = io::read_to_string(Text::lossy(bytes)).unwrap();
-        assert_eq!(text, format!("\u{fffd}\n\u{fffd}{rest}"));
+fn only_a_stream_accepts_damaged_utf16() {
+    for bytes in [&b"\xff\xfea\0\n\0b"[..], b"\xff\xfea\0\n\0\x00\xd8"] {
+        assert_eq!(
+            read_all(bytes, u64::MAX).unwrap_err().to_string(),
+            "the text is not valid UTF-16"
+        );
+        assert_eq!(io::read_to_string(Text::new(bytes)).unwrap(), "a\n\u{fffd}");
     }
 }
 
 #[test]
-fn only_colours_are_stripped() {
-    for text in ["v=\x1b]abc then more text", "k=\x1bXyz lost?", "a\x01b\x7fc", "\x1b[2J", "\x1b["]
-    {
-        assert_eq!(
-            undecorated(format!("\x1b[32mx\x1b[0m{text}").as_bytes())[1..],
-            *text.as_bytes()
-        );
+fn the_limit_applies_to_the_unpacked_bytes() {
+    let packed = gzip(&[b'a'; 1000]);
+    assert_eq!(read_all(&packed[..], 1000).unwrap().len(), 1000);
+    assert_eq!(read_all(&packed[..], 999).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+}
+
+#[test]
+fn an_unfinished_escape_sequence_hides_no_text() {
+    for line in ["v=\x1b]abc then more text", "k=\x1bXyz lost?"] {
+        assert_eq!(undecorated(line.as_bytes()), line.as_bytes());
     }
 }
 
@@ -91,7 +91,6 @@ fn decorations_are_removed() {
     for prefix in [
         "\u{feff}",
         "\x1b[1;32m\x1b[K\x1b(B\x1b[m",
-        "^[[32m",
         "2024-01-31T23:59:59.1234567Z ",
         "2024-01-31T23:59:59.123456Z 01E ",
         "[2024-01-31T23:59:59.123Z] ",

@@ -1,10 +1,9 @@
 //! Reads and decodes a history file or the standard input.
 
-use std::fs::File;
-use std::io::{self, Read};
+use std::fs::{self, File};
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use cli::Text;
 use printing::escaped_name;
 
 /// A file of this size holds about five million operations.
@@ -28,20 +27,18 @@ pub(crate) fn read_text(file: &Path) -> Result<String, String> {
 
 /// Reads a file, a device, or stdin for `-`. The size is limited, because a device may be endless.
 fn read_bytes(file: &Path) -> io::Result<Vec<u8>> {
-    let (size, source) = if file.as_os_str() == "-" {
-        (0, Text::new(io::stdin().lock()))
+    let result = if file.as_os_str() == "-" {
+        cli::read_all(io::stdin().lock(), MAX_FILE_BYTES)
+    } else if fs::metadata(file)?.len() > MAX_FILE_BYTES {
+        Err(ErrorKind::FileTooLarge.into())
     } else {
-        let file = File::open(file)?;
-        (file.metadata()?.len(), Text::new(file))
+        cli::read_all(File::open(file)?, MAX_FILE_BYTES)
     };
-    if size <= MAX_FILE_BYTES {
-        // Read one extra byte to detect input that exceeds the limit.
-        let mut bytes = Vec::with_capacity(size as usize + 1);
-        source.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
-        if bytes.len() as u64 <= MAX_FILE_BYTES {
-            return Ok(bytes);
+    result.map_err(|error| match error.kind() {
+        ErrorKind::FileTooLarge => {
+            let megabytes = MAX_FILE_BYTES / 1_000_000;
+            io::Error::other(format!("the file is larger than the limit of {megabytes} MB"))
         }
-    }
-    let megabytes = MAX_FILE_BYTES / 1_000_000;
-    Err(io::Error::other(format!("the file is larger than the limit of {megabytes} MB")))
+        _ => error,
+    })
 }

@@ -418,7 +418,7 @@ fn a_history_that_is_only_partly_text_is_an_error() {
     for (parts, error) in [
         ([write.clone(), utf16("0 :invoke :read nil\n0 :ok :read 2\n")], "3: the line has a NUL"),
         ([b"a.log\0\0ustar  \0".to_vec(), write], "1: the line has a NUL"),
-        ([utf16("\u{feff}0 :invoke :write \"a"), b"\0\xd8\"\0".to_vec()], "line 1 is not UTF-16"),
+        ([utf16("\u{feff}0 :invoke :write \"a"), b"\0\xd8\"\0".to_vec()], "not valid UTF-16"),
     ] {
         fs::write(dir.path("history"), parts.concat()).expect("there is room");
         let found = dir.expect_error(&["history"]);

@@ -26,7 +26,7 @@ pub fn map(
     input: impl Read,
     out: impl Write,
 ) -> Result<(), StreamError> {
-    let contents = cli::read_all(input).map_err(StreamError::Read)?;
+    let contents = cli::read_all(input, u64::MAX).map_err(StreamError::Read)?;
     // An executor uses the job id only in the names of files. A streaming Map
     // writes no files, so any id is right.
     let job = JobId::draw();

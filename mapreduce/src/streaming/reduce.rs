@@ -1,6 +1,6 @@
 //! Runs Reduce over a stream.
 
-use std::io::{BufRead, BufReader, BufWriter, Read, Write};
+use std::io::{BufRead, BufWriter, Read, Write};
 use std::ops::Range;
 use std::path::Path;
 
@@ -38,7 +38,6 @@ pub fn reduce(
             .map_err(StreamError::Task)?;
         write_pair(&mut out, key, &result)
     };
-    let input = BufReader::new(cli::Text::new(input));
     let mut lines = LineReader { input, line: Vec::new(), number: 0 };
     let mut group: Option<KeyValues> = None;
     while let Some((line, key, value)) = lines.next()? {
@@ -78,6 +77,10 @@ impl<R: BufRead> LineReader<R> {
                 return Ok(None);
             }
             self.number += 1;
+            // Some editors begin a file with a byte order mark.
+            if self.number == 1 && self.line.starts_with("\u{feff}".as_bytes()) {
+                self.line.drain(..3);
+            }
             if !matches!(self.line[..], [] | [b'\n'] | [b'\r'] | [b'\r', b'\n']) {
                 break self.line.strip_suffix(b"\n").unwrap_or(&self.line);
             }

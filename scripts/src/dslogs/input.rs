@@ -28,16 +28,13 @@ pub(crate) struct Source {
 impl Source {
     pub(crate) fn open(path: &Path) -> io::Result<Source> {
         let file = File::open(path).map_err(|error| read_error(path, &error))?;
-        Ok(Source { name: path.to_owned(), reader: Text::lossy(file) })
+        Ok(Source { name: path.to_owned(), reader: Text::new(file) })
     }
 
     /// Opens a file that grows.
     fn follow(path: &Path) -> io::Result<Source> {
         let file = File::open(path).map_err(|error| read_error(path, &error))?;
-        Ok(Source {
-            name: path.to_owned(),
-            reader: Text::lossy(FollowedFile { file, position: 0 }),
-        })
+        Ok(Source { name: path.to_owned(), reader: Text::new(FollowedFile { file, position: 0 }) })
     }
 }
 
@@ -59,10 +56,9 @@ impl Input {
     /// input, because the standard input ends only when its writer closes it.
     pub(crate) fn open(file: Option<&Path>, follow: bool) -> io::Result<Input> {
         let source = match file {
-            None => Source {
-                name: "the standard input".into(),
-                reader: Text::lossy(io::stdin().lock()),
-            },
+            None => {
+                Source { name: "the standard input".into(), reader: Text::new(io::stdin().lock()) }
+            }
             Some(path) if follow => Source::follow(path)?,
             Some(path) => Source::open(path)?,
         };

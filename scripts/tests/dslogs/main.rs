@@ -183,9 +183,9 @@ fn other_lines_are_printed_unchanged() {
 
 #[test]
 fn control_characters_in_messages_are_escaped() {
-    let log = b"000001 INFO S0 [red]\x1b[2J \xff\tend\n";
-    assert_eq!(stdout_of(&[], log), "  0.0001s INFO S0 [red]\\x1b[2J \\xff\tend\n");
-    assert_eq!(stdout_of(&["-c", "2"], log), "INFO S0 [red]\\x1b[2J \\xff end\n");
+    let log = b"000001 INFO S0 \x1b[2J[red]\"\x1b[2J\" \xff\tend\n";
+    assert_eq!(stdout_of(&[], log), "  0.0001s INFO S0 [red]\"\\x1b[2J\" \\xff\tend\n");
+    assert_eq!(stdout_of(&["-c", "2"], log), "INFO S0 [red]\"\\x1b[2J\" \\xff end\n");
 }
 
 #[test]
