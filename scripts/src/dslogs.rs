@@ -34,8 +34,8 @@
 //!   begins with `panic` dslogs prints no more separators, so that no separator
 //!   interrupts a backtrace.
 //! * The line with the seed has no separator above it and stays on top of its log.
-//! * Text from a log cannot control the terminal, because dslogs prints control
-//!   characters as escapes such as `\x1b`. There is one exception: if the output is
+//! * Text from a log cannot control the terminal, because dslogs removes colours and
+//!   prints other control characters as escapes such as `\x1b`. There is one exception: if the output is
 //!   not a terminal, lines that are not debug lines keep their control characters. So
 //!   the output of other programs reaches a file unchanged.
 //! * Any number of servers works. If a server has no column, dslogs adds one by the
@@ -48,9 +48,8 @@
 //! # Source files
 //!
 //! A line passes through these modules: `input` reads it, `line` parses it with `topic` and
-//! `timestamp`, `filter` decides whether to show it, and `printer` prints it. `layout` chooses its
-//! column, and `printer` wraps it. `args` is the command line, and `bundle` reads the
-//! folder of a failed run.
+//! `timestamp`, `filter` decides whether to show it, `layout` chooses its column, and `printer`
+//! wraps and prints it. `args` is the command line, and `bundle` reads the folder of a failed run.
 //!
 //! For `--command`, `step` parses the steps of entries from debug lines, `trace` reads them from a
 //! bundle's trace, and `collector` merges both into a list of events (`event`). `groups` separates

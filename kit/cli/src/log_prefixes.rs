@@ -13,10 +13,12 @@ const PREFIX_PARSERS: [PrefixParser; 4] = [skip_bom, skip_timestamp, skip_ci_ste
 ///
 /// Removes colours, the times of GitHub, GitLab, Jenkins and `docker logs -t`, the job and step of
 /// `gh run view --log`, and the container of `docker compose` and `kubectl logs --prefix`. Other
-/// escape sequences go with the colours. All stay between double quotes, because they may be a part
-/// of a value.
+/// control sequences, such as `ESC[2J`, go with the colours. All stay between double quotes, because
+/// they may be a part of a value.
 pub fn undecorated(line: &[u8]) -> Cow<'_, [u8]> {
-    if line.contains(&ESCAPE) {
+    // A different sequence, such as `ESC]`, would swallow the rest of the line.
+    let begins_colour = |part: &[u8]| matches!(part.first(), Some(b'[' | b'('));
+    if line.contains(&ESCAPE) && line.split(|&byte| byte == ESCAPE).skip(1).all(begins_colour) {
         Cow::Owned(without_prefixes(&without_colours(line)).to_vec())
     } else {
         Cow::Borrowed(without_prefixes(line))

@@ -42,16 +42,17 @@ impl Read for Text<'_> {
 ///
 /// # Errors
 ///
-/// If the source cannot be read or unpacked. Also if it is invalid UTF-16, because the caller could
-/// not tell a replaced character from a U+FFFD of the source.
-pub fn read_all(source: impl Read) -> io::Result<Vec<u8>> {
-    read_with_capacity(source, 0)
+/// If the source cannot be read or unpacked, or has more than `limit` bytes after unpacking. Also if
+/// it is invalid UTF-16, because the caller could not tell a replaced character from a real U+FFFD.
+pub fn read_all(source: impl Read, limit: u64) -> io::Result<Vec<u8>> {
+    read_with_capacity(source, 0, limit)
 }
 
-/// Reads a file as [`read_all`] does, with the same errors.
+/// Reads a file as [`read_all`] does, without a limit.
 pub fn read(path: &Path) -> io::Result<Vec<u8>> {
     let file = File::open(path)?;
-    read_with_capacity(&file, usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX))
+    let size = usize::try_from(file.metadata()?.len()).unwrap_or(usize::MAX);
+    read_with_capacity(&file, size, u64::MAX)
 }
 
 /// Reads a file as [`read`] does. Invalid UTF-8 is an error too.
@@ -59,21 +60,20 @@ pub fn read_to_string(path: &Path) -> io::Result<String> {
     io::read_to_string(read(path)?.as_slice())
 }
 
-fn read_with_capacity(source: impl Read, capacity: usize) -> io::Result<Vec<u8>> {
+fn read_with_capacity(source: impl Read, capacity: usize, limit: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     bytes.try_reserve_exact(capacity)?;
-    unpacked(source)?.read_to_end(&mut bytes)?;
+    if unpacked(source)?.take(limit.saturating_add(1)).read_to_end(&mut bytes)? as u64 > limit {
+        return Err(ErrorKind::FileTooLarge.into());
+    }
     let (encoding, mark_length) = Encoding::for_bom(&bytes).unwrap_or((UTF_8, 0));
     bytes.drain(..mark_length);
     if encoding == UTF_8 {
         return Ok(bytes);
     }
-    let (text, is_invalid) = encoding.decode_without_bom_handling(&bytes);
-    if is_invalid {
-        let line = 1 + text.lines().take_while(|line| !line.contains('\u{fffd}')).count();
-        return Err(io::Error::new(ErrorKind::InvalidData, format!("line {line} is not UTF-16")));
-    }
-    Ok(text.into_owned().into_bytes())
+    let text = encoding.decode_without_bom_handling_and_without_replacement(&bytes);
+    let invalid = || io::Error::new(ErrorKind::InvalidData, "the text is not valid UTF-16");
+    Ok(text.ok_or_else(invalid)?.into_owned().into_bytes())
 }
 
 fn unpacked<'a>(mut source: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {

@@ -32,7 +32,7 @@ fn every_format_decodes_to_the_original() {
         for bytes in encodings(&format!("\u{feff}{text}")).into_iter().chain([text.into()]) {
             let (first, second) = bytes.split_at(bytes.len() / 2);
             for saved in [gzip(&bytes), [gzip(first), gzip(second)].concat(), bytes] {
-                assert_eq!(read_all(&saved[..]).unwrap(), text.as_bytes());
+                assert_eq!(read_all(&saved[..], u64::MAX).unwrap(), text.as_bytes());
                 let slow = Text::new(BytewiseReader(Cursor::new(saved)));
                 assert_eq!(io::read_to_string(slow).unwrap(), text);
             }
@@ -47,7 +47,7 @@ fn unusual_bytes_are_preserved() {
             let mut found = Vec::new();
             Text::new(&saved[..]).read_to_end(&mut found).unwrap();
             assert_eq!(found, text);
-            assert_eq!(read_all(&saved[..]).unwrap(), text);
+            assert_eq!(read_all(&saved[..], u64::MAX).unwrap(), text);
         }
     }
 }
@@ -56,7 +56,7 @@ fn unusual_bytes_are_preserved() {
 fn damaged_gzip_is_an_error() {
     let packed = gzip(b"one line\n");
     for bytes in [&packed[..packed.len() - 1], &[&packed[..], b"and a second line"].concat()] {
-        read_all(bytes).unwrap_err();
+        read_all(bytes, u64::MAX).unwrap_err();
         io::read_to_string(Text::new(bytes)).unwrap_err();
     }
 }
@@ -64,8 +64,25 @@ fn damaged_gzip_is_an_error() {
 #[test]
 fn only_a_stream_accepts_damaged_utf16() {
     for bytes in [&b"\xff\xfea\0\n\0b"[..], b"\xff\xfea\0\n\0\x00\xd8"] {
-        assert_eq!(read_all(bytes).unwrap_err().to_string(), "line 2 is not UTF-16");
+        assert_eq!(
+            read_all(bytes, u64::MAX).unwrap_err().to_string(),
+            "the text is not valid UTF-16"
+        );
         assert_eq!(io::read_to_string(Text::new(bytes)).unwrap(), "a\n\u{fffd}");
+    }
+}
+
+#[test]
+fn the_limit_applies_to_the_unpacked_bytes() {
+    let packed = gzip(&[b'a'; 1000]);
+    assert_eq!(read_all(&packed[..], 1000).unwrap().len(), 1000);
+    assert_eq!(read_all(&packed[..], 999).unwrap_err().kind(), io::ErrorKind::FileTooLarge);
+}
+
+#[test]
+fn an_unfinished_escape_sequence_hides_no_text() {
+    for line in ["v=\x1b]abc then more text", "k=\x1bXyz lost?"] {
+        assert_eq!(undecorated(line.as_bytes()), line.as_bytes());
     }
 }
 
