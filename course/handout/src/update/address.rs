@@ -107,7 +107,7 @@ impl Address {
 /// The parts of `scheme://name:password@location`, with their percent-encoding.
 pub(super) struct Login<'a> {
     scheme: &'a str,
-    name: &'a str,
+    pub(super) name: &'a str,
     pub(super) password: Option<&'a str>,
     location: &'a str,
 }
@@ -122,18 +122,6 @@ impl Login<'_> {
         let Login { scheme, name, password, location } = self;
         let password = password.unwrap_or_default().replace('@', "%40");
         format!("{scheme}://{}:{password}@{location}\n", name.replace('@', "%40"))
-    }
-
-    pub(super) fn decoded_name(&self) -> String {
-        let mut parts = self.name.split('%');
-        let mut bytes = Vec::from(parts.next().unwrap_or_default());
-        for part in parts {
-            match part.get(..2).and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-                Some(byte) => bytes.extend([byte].into_iter().chain(part[2..].bytes())),
-                None => bytes.extend(format!("%{part}").bytes()),
-            }
-        }
-        String::from_utf8_lossy(&bytes).into_owned()
     }
 }
 

@@ -34,8 +34,9 @@ pub(super) struct Comparison<'a> {
     pub(super) edited: BTreeSet<PathBuf>,
     /// The files that the student's current branch has ever had.
     committed: BTreeSet<PathBuf>,
-    /// For each lab, one line for each edit in a stash, on another branch or in another worktree.
-    other_work: BTreeMap<String, BTreeSet<String>>,
+    /// For each lab, one line for each edit in a stash, on another branch or in another worktree,
+    /// with the name of that place.
+    other_work: BTreeMap<String, BTreeMap<String, String>>,
 }
 
 impl<'a> Comparison<'a> {
@@ -100,7 +101,7 @@ impl<'a> Comparison<'a> {
         self.committed = repository.committed_files()?;
         let is_wanted = |path: &Path| self.lab_begun_by(path).is_some();
         let work = repository.other_work(&self.source.published, is_wanted)?;
-        for ChangedFile { path, blob, contents } in work {
+        for ChangedFile { path, blob, contents, place } in work {
             let is_edit = match (contents, self.record.hash_of(&path)) {
                 (None, _) => self.was_handed_over(&path),
                 (Some(own), _) if self.source.has_handed_out(&path, &own) => false,
@@ -109,20 +110,21 @@ impl<'a> Comparison<'a> {
             };
             if let Some(lab) = self.lab_begun_by(&path).filter(|_| is_edit).map(str::to_owned) {
                 let line = format!("{} {blob}", list([path]));
-                self.other_work.entry(lab).or_default().insert(line);
+                self.other_work.entry(lab).or_default().insert(line, place);
             }
         }
         Ok(())
     }
 
     /// Returns the labs with work in a stash, on another branch or in another worktree, apart from
-    /// the work that was there when the user took the lab.
-    pub(super) fn begun_elsewhere(&self) -> BTreeSet<String> {
-        let mut labs = BTreeSet::new();
+    /// the work that was there when the user took the lab. Each comes with one such place.
+    pub(super) fn begun_elsewhere(&self) -> BTreeMap<String, &str> {
+        let mut labs = BTreeMap::new();
         for (lab, edits) in &self.other_work {
             let dismissed = fs::read_to_string(self.taken_marker(lab)).unwrap_or_default();
-            if edits.iter().any(|edit| dismissed.lines().all(|line| line != edit)) {
-                labs.insert(lab.clone());
+            let is_new = |edit: &str| dismissed.lines().all(|line| line != edit);
+            if let Some((_, place)) = edits.iter().find(|(edit, _)| is_new(edit)) {
+                labs.insert(lab.clone(), place.as_str());
             }
         }
         labs
@@ -132,11 +134,22 @@ impl<'a> Comparison<'a> {
     /// That work then does not keep the fixes of the solution away.
     pub(super) fn remember_taken(&self, labs: &BTreeSet<String>) -> Result<(), String> {
         for (lab, edits) in self.other_work.iter().filter(|(lab, _)| labs.contains(*lab)) {
-            let lines = String::from_iter(edits.iter().map(|edit| format!("{edit}\n")));
+            let lines = String::from_iter(edits.keys().map(|edit| format!("{edit}\n")));
             changes::create_state_dir(self.workspace)?;
             checkout::write(&self.taken_marker(lab), lines.as_bytes(), false)?;
         }
         Ok(())
+    }
+
+    /// Returns a line that names the upgrade steps, if provided code outside the labs changes. A
+    /// record does not name its release, but each release changes that code.
+    pub(super) fn upgrade_note(&self) -> Option<&'static str> {
+        let (old, new) = (self.record, &self.source.record);
+        let mut code = old.kit_files().filter(|path| path.extension() == Some("rs".as_ref()));
+        let is_shared = |path: &Path| !self.labs.iter().any(|lab| path.starts_with(lab));
+        code.any(|path| is_shared(path) && old.hash_of(path) != new.hash_of(path)).then_some(
+            "The kit has changed. If code no longer compiles, see its docs/upgrading.md.\n",
+        )
     }
 
     fn taken_marker(&self, lab: &str) -> PathBuf {
@@ -192,7 +205,7 @@ impl<'a> Comparison<'a> {
     }
 
     pub(super) fn begun_labs(&self) -> BTreeSet<String> {
-        let mut begun = self.begun_elsewhere();
+        let mut begun = BTreeSet::from_iter(self.begun_elsewhere().into_keys());
         for path in self.files.keys() {
             if self.edited.contains(path) || self.is_deleted(path) {
                 begun.extend(self.lab_begun_by(path).map(str::to_owned));

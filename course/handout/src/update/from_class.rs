@@ -141,9 +141,9 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
     for (note, paths) in &plan.notes {
         let files = list(paths);
         if let Note::LabKept(lab) = note
-            && comparison.begun_elsewhere().contains(lab)
+            && let Some(place) = comparison.begun_elsewhere().get(lab)
         {
-            text += &format!("{lab}: a stash, another branch or another worktree has your work.\n");
+            text += &format!("{lab}: {} has your work.\n", printing::escaped(place));
         }
         text += &match note {
             Note::LabTaken(lab) if class.is_solved(lab) => {
@@ -172,5 +172,5 @@ fn describe_notes(plan: &Plan, comparison: &Comparison<'_>, command: &str) -> St
             }
         };
     }
-    text
+    text + comparison.upgrade_note().unwrap_or_default()
 }

@@ -22,7 +22,8 @@ const UPDATE_COMMAND_SOURCE: &str = "scripts/src/lab/update.rs";
 /// The handbook of a workspace without that command describes a `git pull`.
 const PULL_WARNING: &str = "\
 If a class uses this workspace, its students must not update with `git pull`.
-Send them the message under \"Workspaces from older releases\" on that page.
+Send them the message under \"Workspaces from older releases\" in the kit's
+docs/upgrading.md.
 ";
 
 /// What the user asks for.
@@ -167,10 +168,6 @@ fn describe(
         ("Removed", removed),
         ("In a begun lab, so they did not get the changes of their skeletons", outdated),
         (
-            "Begun in a stash, on another branch or in another worktree",
-            comparison.begun_elsewhere().iter().map(PathBuf::from).collect(),
-        ),
-        (
             "Your packages, listed in Cargo.toml for `cargo test`",
             packages.iter().map(PathBuf::from).collect(),
         ),
@@ -178,6 +175,9 @@ fn describe(
         if !paths.is_empty() {
             text += &format!("{what}: {}\n", list(paths));
         }
+    }
+    for (lab, place) in comparison.begun_elsewhere() {
+        text += &format!("{lab}: {} has your work.\n", printing::escaped(place));
     }
     for lab in record.lab_folders() {
         if record.is_solved(&lab) && plan.notes.contains_key(&Note::LabTaken(lab.clone())) {
@@ -197,18 +197,14 @@ fn describe(
 
 /// Says what the user must do after the update.
 fn next_steps(comparison: &Comparison<'_>) -> String {
-    let Comparison { workspace, record, source, .. } = comparison;
+    let Comparison { workspace, record, .. } = comparison;
     let mut text = String::new();
     for problem in record.lab_folders().iter().flat_map(|lab| facades::bypassed(workspace, lab)) {
         text += &format!("warning: {problem}\n");
     }
-    // A record does not name its release, but each release changes some provided code.
-    let mut code = record.kit_files().filter(|path| path.extension() == Some("rs".as_ref()));
-    if code.any(|path| record.hash_of(path) != source.record.hash_of(path)) {
-        text += "The workspace was from an older release: see the kit's docs/upgrading.md.\n";
-        if !record.has_kit_file(UPDATE_COMMAND_SOURCE.as_ref()) {
-            text += PULL_WARNING;
-        }
+    text.extend(comparison.upgrade_note());
+    if !record.has_kit_file(UPDATE_COMMAND_SOURCE.as_ref()) {
+        text += PULL_WARNING;
     }
     text
 }

@@ -6,9 +6,10 @@
 //! Other users of the machine can read the arguments of a process. So the settings and the
 //! address's login reach Git through files in a private folder.
 
+use std::env;
 use std::path::{Path, PathBuf};
 
-use super::address::Address;
+use super::address::{Address, Login};
 use crate::files::{checkout, git};
 
 /// The name under which Git sees the address among the workspace's remotes.
@@ -34,37 +35,49 @@ pub(super) fn clone(address: &Address, folder: &Path, scratch: &Path) -> Result<
     };
     let (address, settings) = read_settings(address, folder, scratch).map_err(describe)?;
     let clone = scratch.join("class");
-    let config = scratch.join("config");
-    let login_file = scratch.join("login");
-    let run = |url: &str, settings: &[Setting]| {
+    let [config, global, login_file] = ["config", "global", "login"].map(|it| scratch.join(it));
+    // Git before 2.32 ignores `GIT_CONFIG_GLOBAL`, so the settings are included. But the process
+    // that reads a local repository gets only the global ones.
+    let include = format!("include.path={}", config.display());
+    let safe = settings.iter().filter(|(name, _)| name == "safe.directory");
+    write_config(&global, &Vec::from_iter(safe.cloned()))?;
+    let run = |url: &str, settings: &[Setting], login_file: Option<&Path>| {
         write_config(&config, settings)?;
-        let mut git = git::command(folder, ["clone", "--quiet", "--bare", "--", url]);
-        git.arg(&clone).env(LOGIN_FILE_VAR, &login_file);
-        git.env("GIT_CONFIG_GLOBAL", &config).env("GIT_CONFIG_NOSYSTEM", "1");
+        let mut git = git::command(folder, ["-c", &include, "clone", "--quiet", "--bare", "--"]);
+        git.arg(url).arg(&clone);
+        git.env("GIT_CONFIG_GLOBAL", &global).env("GIT_CONFIG_NOSYSTEM", "1");
         git.env_remove("GIT_CONFIG_COUNT").env_remove("GIT_CONFIG_PARAMETERS");
-        git::output(&mut git, "").map_err(|error| describe(address.hide_token(&error)))
+        if let Some(file) = login_file {
+            // Git would prefer an account in `~/.netrc` to that of a credential helper.
+            git.env(LOGIN_FILE_VAR, file).env("HOME", scratch).env_remove("NETRC");
+        }
+        let output = git::output(&mut git, "");
+        output.map(|_| clone.clone()).map_err(|error| describe(address.hide_token(&error)))
     };
-    let Some(login) = address.login() else {
-        return run(address.for_git(), &settings).map(|_| clone);
-    };
+    let Some(login) = address.login() else { return run(address.for_git(), &settings, None) };
     checkout::write(&login_file, login.for_credential_store().as_bytes(), false)?;
-    let mut with_login = settings.clone();
-    with_login.retain(|(name, _)| !name.starts_with("credential."));
-    let helper = format!("store --file=\"${LOGIN_FILE_VAR}\"");
-    with_login.push(("credential.helper".into(), helper));
-    let mut result = run(&login.bare_url(), &with_login);
-    // Git first tries a name without a password as a token, and then asks for its password.
-    if result.is_err() && login.password.is_none() {
-        let mut with_name = settings;
-        with_name.retain(|(name, _)| !is_account(name));
-        with_name.push(("credential.username".into(), login.decoded_name()));
-        result = run(&login.bare_url(), &with_name);
+    let result = run(&login.bare_url(), &with_login(&settings, &login), Some(&login_file));
+    // Git erases a login that the server rejects. Such a name is no token, and needs a password.
+    if login.password.is_none() && checkout::read(&login_file)?.is_empty() {
+        return run(address.for_git(), &settings, None);
     }
-    result.map(|_| clone)
+    result
 }
 
-fn is_account(setting: &str) -> bool {
-    setting.starts_with("credential.") && setting.ends_with(".username")
+/// Returns the settings for a clone whose URL lacks the login, and whose home folder is different.
+fn with_login(settings: &[Setting], login: &Login<'_>) -> Vec<Setting> {
+    let mut changed = Vec::new();
+    for (name, value) in settings.iter().filter(|(name, _)| !name.starts_with("credential.")) {
+        let value = match (env::home_dir(), value.strip_prefix("~/")) {
+            (Some(home), Some(path)) => home.join(path).display().to_string(),
+            _ => value.clone(),
+        };
+        changed.push((name.replace(&format!("://{}@", login.name), "://"), value));
+    }
+    // Git before 2.32 would first ask the user's helpers.
+    changed.push(("credential.helper".into(), String::new()));
+    changed.push(("credential.helper".into(), format!("store --file=\"${LOGIN_FILE_VAR}\"")));
+    changed
 }
 
 /// Returns the address as `insteadOf` rewrites it, which may add a token, and the settings for it.
@@ -76,18 +89,18 @@ fn read_settings(
     let remote = scratch.join("remote");
     write_config(&remote, &[(format!("remote.{REMOTE}.url"), address.for_git().into())])?;
     let include = format!("include.path={}", remote.display());
-    let ask = |arguments: [&str; 3]| {
-        let output = git::run(folder, ["-c", &include].into_iter().chain(arguments), "")?;
-        Ok::<_, String>(String::from_utf8_lossy(&output).into_owned())
+    let ask = |arguments: &[&str]| {
+        git::run(folder, arguments, "").map(|text| String::from_utf8_lossy(&text).into_owned())
     };
-    let mut settings = Vec::new();
-    for setting in ask(["config", "--list", "-z"])?.split_terminator('\0') {
+    // Git before 2.32 has read the user's headers already, and must not send them twice.
+    let mut settings = vec![("http.extraheader".to_owned(), String::new())];
+    for setting in ask(&["config", "--list", "-z"])?.split_terminator('\0') {
         let (name, value) = setting.split_once('\n').unwrap_or((setting, "true"));
         if !OMITTED_SETTINGS.iter().any(|start| name.starts_with(start)) {
             settings.push((name.to_owned(), value.to_owned()));
         }
     }
-    let rewritten = ask(["ls-remote", "--get-url", REMOTE])?;
+    let rewritten = ask(&["-c", &include, "ls-remote", "--get-url", REMOTE])?;
     Ok((Address::verbatim(rewritten.trim_end_matches('\n')), settings))
 }
 

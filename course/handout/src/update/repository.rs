@@ -16,6 +16,8 @@ pub(super) struct ChangedFile {
     /// Git's name of the contents, or an empty text if the file is removed.
     pub(super) blob: String,
     pub(super) contents: Option<Vec<u8>>,
+    /// Where the user finds it, such as `the branch origin/x`.
+    pub(super) place: String,
 }
 
 pub(super) struct Repository {
@@ -60,44 +62,51 @@ impl Repository {
         is_wanted: impl Fn(&Path) -> bool,
     ) -> Result<Vec<ChangedFile>, String> {
         let wanted = |path: &Path| self.in_workspace(path).filter(|path| is_wanted(path));
-        let exclude = |remote| format!("--exclude={remote}/*");
-        let mut remote = Vec::from_iter(published.remotes.iter().map(exclude));
-        remote.push("--remotes".to_owned());
-        let mut work = self.committed_work(&remote, "", wanted)?;
-        work.retain(|file| !published.changes.contains(&(file.path.clone(), file.blob.clone())));
-
-        let stashes = run(&self.top, &["stash", "list", "--format=%H"], "")?;
-        let mut tips = String::from_utf8_lossy(&stashes).into_owned();
+        let branch = "--format=%(objectname) the branch %(refname:lstrip=2)";
+        let mut tips = run(&self.top, &["for-each-ref", branch, "refs/heads", "refs/remotes"], "")?;
+        tips.extend(run(&self.top, &["stash", "list", "--format=%H %gd"], "")?);
+        let mut tips = String::from_utf8_lossy(&tips).into_owned();
+        let mut work = Vec::new();
+        let mut place = String::new();
         for line in
             run(&self.top, &["worktree", "list", "--porcelain"], "")?.split(|&it| it == b'\n')
         {
             if let Some(commit) = line.strip_prefix(b"HEAD ") {
-                tips += &format!("{}\n", String::from_utf8_lossy(commit));
-            } else if let Some(folder) = line.strip_prefix(b"worktree ")
+                tips += &format!("{} {place}\n", String::from_utf8_lossy(commit));
+            } else if let Some(folder) = line.strip_prefix(b"worktree ") {
+                let folder = checkout::path_from_bytes(folder);
+                place = format!("the worktree {}", printing::escaped_name(&folder));
                 // A deleted worktree stays in the list.
-                && let Ok(folder) = dunce::canonicalize(checkout::path_from_bytes(folder))
-                && folder != self.top
-                && folder.join(".git").exists()
-            {
-                work.extend(uncommitted_work(&folder, wanted)?);
+                if let Ok(folder) = dunce::canonicalize(folder)
+                    && folder != self.top
+                    && folder.join(".git").exists()
+                {
+                    work.extend(uncommitted_work(&folder, &place, wanted).map_err(|error| {
+                        format!("{place}: {error} (after a move, run `git worktree repair`)")
+                    })?);
+                }
             }
         }
-        work.extend(self.committed_work(&["--branches".to_owned()], &tips, wanted)?);
+        for (tip, place) in tips.lines().filter_map(|line| line.split_once(' ')) {
+            work.extend(self.committed_work(tip, place, published, wanted)?);
+        }
         Ok(work)
     }
 
-    /// Returns the changes in the history of some refs, and of the commit in each line of `tips`.
-    /// `wanted` returns a file's path in the workspace.
+    /// Returns the changes in the history of a commit, apart from the class's. `wanted` returns a
+    /// file's path in the workspace.
     fn committed_work(
         &self,
-        refs: &[String],
-        tips: &str,
+        tip: &str,
+        place: &str,
+        published: &Published,
         wanted: impl Fn(&Path) -> Option<PathBuf>,
     ) -> Result<Vec<ChangedFile>, String> {
-        let mut list = vec!["rev-list", "--parents", "--ignore-missing"];
-        list.extend(refs.iter().map(String::as_str));
-        list.extend(["--stdin", "--not", "HEAD", "--"]);
-        let listed = run(&self.top, &list, tips)?;
+        let of_class =
+            Vec::from_iter(published.remotes.iter().map(|it| format!("--remotes={it}/*")));
+        let mut list = vec!["rev-list", "--parents", "--ignore-missing", tip, "--not", "HEAD"];
+        list.extend(of_class.iter().map(String::as_str).chain(["--"]));
+        let listed = run(&self.top, &list, "")?;
         // Only first parents count. A stash's third one lacks all files but the untracked ones.
         let mut pairs = String::new();
         for line in String::from_utf8_lossy(&listed).lines() {
@@ -118,16 +127,18 @@ impl Repository {
             // The commit of an update has the hashes of its new files.
             if records.get(commit).and_then(|record| record.hash_of(&path)) != Some(blob) {
                 let contents = Some(blobs[blob].clone());
-                work.push(ChangedFile { path, blob: blob.clone(), contents });
+                work.push(ChangedFile { path, blob: blob.clone(), contents, place: place.into() });
             }
         }
         for path in removed.iter().filter_map(|path| wanted(path)) {
             // A solution may lack a file of its skeleton.
             let lab = path.iter().next().unwrap_or_default().to_string_lossy();
             if !records.values().any(|record| record.is_solved(&lab)) {
-                work.push(ChangedFile { path, blob: String::new(), contents: None });
+                let place = place.into();
+                work.push(ChangedFile { path, blob: String::new(), contents: None, place });
             }
         }
+        work.retain(|file| !published.changes.contains(&(file.path.clone(), file.blob.clone())));
         Ok(work)
     }
 
@@ -139,6 +150,7 @@ impl Repository {
 /// Returns the files of a worktree that differ from its last commit, also the untracked ones.
 fn uncommitted_work(
     worktree: &Path,
+    place: &str,
     wanted: impl Fn(&Path) -> Option<PathBuf>,
 ) -> Result<Vec<ChangedFile>, String> {
     let status = ["status", "--porcelain", "-z", "--no-renames", "--untracked-files=all"];
@@ -153,7 +165,7 @@ fn uncommitted_work(
             blob = git::run(worktree, ["hash-object".as_ref(), "--".as_ref(), &*name], "")?;
         }
         let blob = String::from_utf8_lossy(&blob).trim().to_owned();
-        work.push(ChangedFile { path, blob, contents });
+        work.push(ChangedFile { path, blob, contents, place: place.into() });
     }
     Ok(work)
 }

@@ -98,6 +98,9 @@ pub(super) fn merge(
         for (key, source) in added.iter().filter_map(|(name, _)| from.remove_entry(name)) {
             to.insert_formatted(&key, source);
         }
+        // A dependency that an earlier update has kept is no edit.
+        from.retain(|name, _| current.contains_key(name));
+        from.set_implicit(from.is_empty());
     }
     Ok(Merged {
         item: Item { contents: merged.to_string().into_bytes(), ..latest.clone() },

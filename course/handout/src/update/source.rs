@@ -28,7 +28,7 @@ pub(super) struct Source {
     pub(super) published: Published,
 }
 
-/// Identifies the class's own commits on the student's remote branches. It is empty for the kit.
+/// Identifies the class's own commits in the student's repository. It is empty for the kit.
 #[derive(Default)]
 pub(super) struct Published {
     /// The student's remotes that are the class's repository.

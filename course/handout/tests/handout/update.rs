@@ -185,7 +185,8 @@ fn an_added_file_or_a_stash_keeps_a_lab_and_a_restored_file_is_named() {
     let text = workspace.update("");
     assert_eq!(skeletons.map(|name| workspace.read(name)), ["an older text\n"; 2]);
     assert!(
-        text.contains("Restored: rustfmt.toml\n") && text.contains("worktree: kvraft\n"),
+        text.contains("Restored: rustfmt.toml\n")
+            && text.contains("kvraft: stash@{0} has your work"),
         "{text}"
     );
 }
@@ -245,11 +246,12 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
 }
 
 #[test]
-fn only_a_workspace_of_an_older_release_is_sent_to_the_upgrade_steps() {
+fn only_a_change_of_the_kit_leads_to_the_upgrade_steps() {
     let workspace = Workspace::new("--lab raft");
+    make_outdated(&workspace, "raft/tests/raft/election.rs");
     assert!(!workspace.update("--lab kvraft").contains("upgrading.md"));
     make_outdated(&workspace, "kit/tester/src/lib.rs");
-    assert!(workspace.update("").ends_with("see the kit's docs/upgrading.md.\n"));
+    assert!(workspace.update("").ends_with("see its docs/upgrading.md.\n"));
 
     let record = workspace.read(".handout.json").replace("src/lab/update.rs", "src/lab/gone.rs");
     workspace.write(".handout.json", &record);

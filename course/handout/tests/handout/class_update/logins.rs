@@ -2,12 +2,15 @@
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
-use std::{fs, thread};
+use std::{env, fs, thread};
 
 use super::fixture::{Folder, class_and_student};
 
 /// `me@school:s3cret/` and `s3cret:`, in Base64.
 const LOGINS: [&str; 2] = ["bWVAc2Nob29sOnMzY3JldC8=", "czNjcmV0Og=="];
+
+/// `other:x`, an account that may not read the repository.
+const OTHER: &str = "b3RoZXI6eA==";
 
 /// Serves a class's repository to each request with exactly one of the [`LOGINS`]. Returns the host.
 fn serve(class: &Folder) -> String {
@@ -26,6 +29,7 @@ fn serve(class: &Folder) -> String {
             let logins = request.iter().filter_map(|it| it.strip_prefix("Authorization: Basic "));
             let is_known = matches!(Vec::from_iter(logins)[..], [one] if LOGINS.contains(&one));
             let (status, body) = match file {
+                _ if request.iter().any(|it| it.ends_with(OTHER)) => ("403 Forbidden", Vec::new()),
                 _ if !is_known => ("401 Unauthorized\r\nWWW-Authenticate: Basic", Vec::new()),
                 Ok(body) => ("200 OK", body),
                 Err(_) => ("404 Not Found", Vec::new()),
@@ -58,16 +62,36 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
     let header = format!("[http]\nextraHeader = Authorization: Basic {}\n", LOGINS[0]);
     let header_again = header.replace("[http]", "[http]\nextraHeader =");
     let rewrite = format!("[url \"http://s3cret@{host}/\"]\ninsteadOf = http://{host}/\n");
+    let by_url = right.replace("credential", &format!("credential \"http://me%40school@{host}\""));
+    let netrc = "machine 127.0.0.1 login other password x\n";
+    student.write("../stranger", &stranger);
+    let by_remote =
+        format!("{right}[includeIf \"hasconfig:remote.*.url:http://**\"]\npath=stranger");
+    let search_path = env::var("PATH").unwrap();
+    let mut search_paths = vec![search_path.clone()];
+    #[cfg(unix)]
+    {
+        // This Git ignores the variable, as those before 2.32 do.
+        let script = format!("#!/bin/sh\nunset GIT_CONFIG_GLOBAL\nPATH='{search_path}' git \"$@\"");
+        student.write("../old/git", &script);
+        let mode = std::os::unix::fs::PermissionsExt::from_mode(0o755);
+        fs::set_permissions(top.path().join("old/git"), mode).unwrap();
+        search_paths.push(format!("{}/old:{search_path}", top.path().display()));
+    }
     for (login, global, local) in [
         ("", &*stranger, &*right),
         ("", &header, ""),
         ("", &header, &header_again),
         ("", "", &rewrite),
+        ("", &by_remote, ""),
         ("me%40school:s3cret%2F@", &stranger, ""),
         ("s3cret@", "", ""),
         ("me%40school@", &by_name, ""),
+        ("me%40school@", &by_url, ""),
     ] {
         student.write("../gitconfig", global);
+        student.write("../.gitconfig", global);
+        student.write("../.netrc", if login.starts_with("me") { netrc } else { "" });
         student.write(".git/config", &format!("{repository_settings}{local}[my]\ntoken=s3cret/"));
         let address = format!("http://{login}{host}/class");
         let mut fetch = student.command("git");
@@ -75,8 +99,10 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
         let mut update = student.update_command(&address);
         update.env("GIT_TRACE", &trace);
         for command in [&mut fetch, &mut update] {
-            let output = command.output().unwrap();
-            assert!(output.status.success(), "{address}\n{global}{local}{output:?}");
+            for path in &search_paths {
+                let output = command.env("HOME", top.path()).env("PATH", path).output().unwrap();
+                assert!(output.status.success(), "{address}\n{path}\n{global}{local}{output:?}");
+            }
         }
     }
     let commands = fs::read_to_string(trace).unwrap();

@@ -4,7 +4,7 @@ use super::RAFT;
 use super::fixture::{Folder, class_and_student};
 use crate::support::Workspace;
 
-const HAS_WORK: &str = "raft: a stash, another branch or another worktree has your work.";
+const HAS_WORK: &str = "raft: stash@{0} has your work.";
 
 /// Runs Git commands that are separated by commas.
 fn run_all(folder: &Folder, commands: &str) {
@@ -12,12 +12,12 @@ fn run_all(folder: &Folder, commands: &str) {
 }
 
 /// Releases Raft's solution, and checks that the student gets it and its fixes only after `--take`.
-fn check_kept_until_taken(class: &Folder, student: &Folder) {
+fn check_kept_until_taken(class: &Folder, student: &Folder, place: &str) {
     class.write(RAFT, "solution");
     class.write("kvraft/src/server.rs", "new");
     class.publish(2023, &["raft"]);
     let text = student.update("../class");
-    assert!(text.contains(HAS_WORK), "{text}");
+    assert!(text.contains(&format!("{place} has your work.")), "{text}");
     assert_eq!(student.differences(class), RAFT);
 
     student.update("../class --take raft");
@@ -29,17 +29,17 @@ fn check_kept_until_taken(class: &Folder, student: &Folder) {
 
 #[test]
 fn work_in_a_stash_or_on_a_branch_keeps_its_lab_until_it_is_taken() {
-    for (file, commands) in [
-        (RAFT, "stash"),
-        ("raft/src/log.rs", "stash --include-untracked"),
-        (RAFT, "switch --create mine,commit --all --message Mine,switch -"),
+    for (file, commands, place) in [
+        (RAFT, "stash", "stash@{0}"),
+        ("raft/src/log.rs", "stash --include-untracked", "stash@{0}"),
+        (RAFT, "switch --create mine,commit --all --message Mine,switch -", "the branch mine"),
     ] {
         let (_top, class, _) = class_and_student();
         let student = class.clone_as("clone");
         student.git("remote remove origin");
         student.write(file, "mine");
         run_all(&student, commands);
-        check_kept_until_taken(&class, &student);
+        check_kept_until_taken(&class, &student, place);
 
         student.commit();
         student.write(RAFT, "later work");
@@ -61,7 +61,8 @@ fn work_on_a_teammates_branch_keeps_its_lab() {
         run_all(&teammate, commands);
         teammate.commit();
         student.git("fetch");
-        check_kept_until_taken(&class, &student);
+        let branch = teammate.git("branch --show-current");
+        check_kept_until_taken(&class, &student, &format!("the branch origin/{}", branch.trim()));
     }
 }
 
@@ -81,12 +82,12 @@ fn work_in_another_worktree_keeps_its_lab() {
         let other = Folder(student.0.with_file_name("other"));
         other.write(file, "mine");
         run_all(&other, commands);
-        check_kept_until_taken(&class, &student);
+        check_kept_until_taken(&class, &student, "/other");
     }
 }
 
 #[test]
-fn commits_of_the_class_on_a_remote_are_no_work() {
+fn commits_of_the_class_are_no_work() {
     let (_top, class, _) = class_and_student();
     let draft = |name: &str| {
         class.git(&format!("switch --create {name}"));
@@ -102,7 +103,8 @@ fn commits_of_the_class_on_a_remote_are_no_work() {
     draft("abandoned");
     class.write(RAFT, "solution");
     class.publish(2023, &["raft"]);
-    run_all(&student, "remote add class ../class,fetch class");
+    run_all(&student, "remote add class ../class,fetch class,branch preview class/abandoned");
+    student.git("worktree add --detach ../other origin/copied");
     class.git("branch -D abandoned");
     student.update("../class");
     assert_eq!(student.differences(&class), "");
@@ -116,7 +118,7 @@ fn an_update_from_the_kit_counts_only_edits_on_a_remote() {
     let student = class.clone_as("student");
     course.update("--with-solution kvraft");
     class.commit();
-    for (file, line) in [("notes", None), (RAFT, Some("or in another worktree: raft"))] {
+    for (file, is_work) in [("notes", false), (RAFT, true)] {
         class.write(file, "edited");
         class.commit();
         student.git("fetch");
@@ -124,9 +126,7 @@ fn an_update_from_the_kit_counts_only_edits_on_a_remote() {
         let output = update.args(["--update", "."]).output().unwrap();
         assert!(output.status.success(), "{output:?}");
         let text = String::from_utf8(output.stdout).unwrap();
-        let found =
-            text.lines().find_map(|it| it.strip_prefix("Begun in a stash, on another branch "));
-        assert_eq!(found, line);
+        assert_eq!(text.contains("has your work"), is_work, "{text}");
     }
 }
 
@@ -154,6 +154,13 @@ fn work_that_git_cannot_read_stops_the_update() {
     run_all(&student, "remote remove origin,worktree add ../other");
     student.write(".git/worktrees/other/index", "damaged");
     student.refuses("../class", "cannot look for your work");
+
+    let moved = Folder(student.0.with_file_name("moved"));
+    student.remove(".git/worktrees/other/index");
+    std::fs::rename(&student.0, &moved.0).unwrap();
+    assert!(moved.refuses("../class", "`git worktree repair`").contains("/other: not a git"));
+    moved.git("worktree repair");
+    moved.update("../class");
 }
 
 #[test]

@@ -54,14 +54,18 @@ fn each_form_of_a_dependency_on_a_dropped_package_is_removed() {
     class.write("Cargo.toml", MANIFEST);
     class.publish(2023, &[]);
 
-    student.update("../class");
+    assert!(student.update("../class").contains("docs/upgrading.md"));
     assert_eq!(student.read("raft/Cargo.toml"), empty);
     assert_eq!(student.read("kvraft/Cargo.toml"), of_registry);
     assert_eq!(student.read("util/Cargo.toml"), empty);
     assert!(!student.read("Cargo.toml").contains("old"));
 
-    // An earlier update has removed the package, but has left this line.
+    // An earlier update has removed the package, but has left these lines.
     student.write("raft/Cargo.toml", &format!("{empty}old.workspace = true\n"));
-    student.update("../class");
+    class.write("Cargo.toml", &format!("{MANIFEST}new = '1'\n"));
+    class.publish(2023, &[]);
+    student.write("Cargo.toml", &(class.read("Cargo.toml") + "old = { path = 'kit/old' }\n"));
+    let text = student.update("../class");
+    assert!(!text.contains("replaced your edits") && !text.contains("upgrading.md"), "{text}");
     assert_eq!(student.read("raft/Cargo.toml"), empty);
 }
