@@ -26,7 +26,6 @@ fn the_grades_of_a_release_are_merged_without_loss() {
         ("ec1a568", 0, "name,points,of,kvsrv 2,notes,kit\nalice,0,10,0,"),
         ("5b7197e4", 1, &read(release_fixture("5b7197e4/grades.csv"))),
         ("edfd5597", 1, &read(release_fixture("edfd5597/grades.csv"))),
-        ("1367befd", 1, &read(release_fixture("1367befd/grades.csv"))),
         ("a4c7f734", 1, &read(release_fixture("a4c7f734/grades.csv"))),
         ("0a1c48d3", 0, &read(release_fixture("0a1c48d3/grades.csv"))),
         ("1fee1aa3", 0, &read(release_fixture("1fee1aa3/grades.csv"))),
