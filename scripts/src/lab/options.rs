@@ -109,7 +109,7 @@ pub(super) struct Options {
     pub(super) files: Outputs,
 
     /// Keep the grades in the --json file, including those of students who are not in DIR.
-    /// Grade only new and changed code.
+    /// Grade only new and changed code, and results that the load or the time limit has put in doubt.
     #[arg(long, requires = "json")]
     pub(super) resume: bool,
 
@@ -218,7 +218,7 @@ pub(super) struct SandboxArgs {
     #[arg(long, conflicts_with_all = ["require_isolation", "user_id"])]
     pub(super) no_isolation: bool,
 
-    /// The memory that a run may use [default: 1024].
+    /// The memory that a run may use [default: 1024, or 4096 if its servers are processes].
     #[arg(long, value_name = "MIB", value_parser = clap::value_parser!(u64).range(1..1 << 30))]
     pub(super) memory: Option<u64>,
 
@@ -268,8 +268,8 @@ pub(super) struct Outputs {
     #[arg(long, value_name = "FILE", requires = "roster")]
     pub(super) gradebook: Option<PathBuf>,
 
-    /// Keep all grades that the roster already has, with exit status 0 [default: replace only the
-    /// grader's own grade for an earlier upload; any other difference gives exit status 1].
+    /// Keep all grades that the roster already has. A difference then gives no exit status 1, but a
+    /// result in doubt still does [default: replace only the grader's own grade for an earlier upload].
     #[arg(long, requires = "roster")]
     pub(super) keep_grades: bool,
 

@@ -26,14 +26,18 @@ pub(crate) fn deny_network(command: &mut Command) {
 }
 
 /// Fails on an architecture that the library does not know.
+#[allow(clippy::useless_conversion, reason = "`c_long` has 32 bits on some targets")]
 fn compile() -> Result<BpfProgram, BackendError> {
     let unix = libc::AF_UNIX.cast_unsigned().into();
     let is_not_unix = SeccompCondition::new(0, SeccompCmpArgLen::Dword, SeccompCmpOp::Ne, unix)?;
     let mut denied = BTreeMap::new();
     for bit in [0, X32_SYSCALL_BIT] {
-        denied.insert(libc::SYS_socket | bit, vec![SeccompRule::new(vec![is_not_unix.clone()])?]);
+        denied.insert(
+            i64::from(libc::SYS_socket) | bit,
+            vec![SeccompRule::new(vec![is_not_unix.clone()])?],
+        );
         // io_uring can create a socket without that system call.
-        denied.insert(libc::SYS_io_uring_setup | bit, Vec::new());
+        denied.insert(i64::from(libc::SYS_io_uring_setup) | bit, Vec::new());
     }
     let error = SeccompAction::Errno(libc::EACCES.cast_unsigned());
     SeccompFilter::new(denied, SeccompAction::Allow, error, std::env::consts::ARCH.try_into()?)?

@@ -47,7 +47,7 @@ impl Kind {
 
     /// Returns whether grading the same code again can remove the doubt.
     pub(super) fn is_temporary(self) -> bool {
-        matches!(self, Kind::TimeLimit | Kind::Load | Kind::Year)
+        matches!(self, Kind::TimeLimit | Kind::Load)
     }
 
     fn remedy(self) -> &'static str {
@@ -59,7 +59,7 @@ impl Kind {
             Kind::Build | Kind::Static => "read the failure, and enter the grade yourself",
             Kind::TimeLimit => "grade again with a higher --time-limit",
             Kind::Load => "grade again on an idle machine",
-            Kind::Year => "grade again with --year",
+            Kind::Year => "grade that submission alone with its own year, and enter that grade",
         }
     }
 }

@@ -46,7 +46,7 @@ pub(in crate::lab) fn check(rules: &Rubric, host: &SandboxArgs) -> Result<()> {
     let scheme = Scheme::new(rules, rules.year.unwrap_or(USUAL_YEAR))?;
     let labs = scheme.handout(&kit, |lab| !lab.is_extra)?;
     let sandbox = isolation::choose(&kit, host, rules.secret.as_deref().as_slice(), Code::Ours)?;
-    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, None)?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, host.memory, None)?;
     grader.self_check(&plan)?;
     stdout::print("the grader works on this machine\n")
 }
@@ -86,7 +86,8 @@ pub(in crate::lab) fn run(options: &Options) -> Result<Exit> {
     let mut private = Vec::from_iter(rules.secret.as_deref());
     private.extend(options.all.then_some(&**folder));
     let sandbox = isolation::choose(&kit, host, &private, Code::Students)?;
-    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, options.time_limit)?;
+    let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, host.memory, options.time_limit)?;
+    isolation::check_hidden_tests(&grader.sandbox, &plan, options)?;
     let mut results =
         Results { gradebook, in_other_shards, ..grader.empty_results(&kit, &plan, options) };
     if let Some(mut saved) = saved {
@@ -173,6 +174,7 @@ impl<'a> Grader<'a> {
         scheme: Scheme<'a>,
         (handout, graded): LabSet,
         mut sandbox: Sandbox,
+        memory: Option<u64>,
         seconds: Option<u64>,
     ) -> Result<(Self, Vec<PlannedTest>)> {
         let stop = StopFlag::on_signals()?;
@@ -195,7 +197,10 @@ impl<'a> Grader<'a> {
         let plan = scheme.plan(&builder.tests)?;
         // A run must not change what the compiler builds next.
         sandbox.user = sandbox.user.map(|id| id + 1);
-        Ok((Grader { builder, scheme, machine: Machine::new(), sandbox, stop, deadline }, plan))
+        Ok((
+            Grader { builder, scheme, machine: Machine::new(), sandbox, memory, stop, deadline },
+            plan,
+        ))
     }
 
     /// Builds our solution in the sandbox, and runs the first test of each part and the hidden
@@ -209,15 +214,17 @@ impl<'a> Grader<'a> {
         sample.dedup_by(|PlannedTest { test, .. }, first| {
             (&test.package, test.name_suffix()) == (&first.test.package, first.test.name_suffix())
                 && !points::is_hidden(test)
+                && !points::is_hidden(&first.test)
         });
         if sample.is_empty() {
             printing::error_line!(
                 "warning: the kit has no solution with which to check these tests"
             );
         }
+        let first = sample.iter().position(|it| !points::is_hidden(&it.test)).unwrap_or(0);
         for (index, planned) in sample.iter_mut().enumerate() {
             let is_real =
-                index == 0 && planned.real_runs > 0 && !names::starts_processes(&planned.test);
+                index == first && planned.real_runs > 0 && !names::starts_processes(&planned.test);
             (planned.seeds, planned.real_runs) = (1, is_real.into());
         }
         let sample: Vec<&PlannedTest> = sample.iter().collect();
@@ -371,6 +378,7 @@ impl<'a> Grader<'a> {
         hidden_problems.retain(|lab, _| !problems.contains_key(lab));
         let mut grade = Grade {
             hidden_problems: Some(hidden_problems),
+            digest: entry.digest().unwrap_or_default(),
             notes: Vec::from_iter(code.warning()),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         };
@@ -384,10 +392,6 @@ impl<'a> Grader<'a> {
             } else {
                 grade.notes.push(note);
             }
-        }
-        // Without a digest, `--resume` grades the code again.
-        if !doubts.iter().any(|doubt| doubt.kind.is_temporary()) {
-            grade.digest = entry.digest().unwrap_or_default();
         }
         grade.notes.extend(doubts.iter().map(|doubt| doubt.reason.clone()));
         Grade { doubts: Some(doubts), ..grade }

@@ -57,9 +57,9 @@ impl Gradebook {
     /// Enters the grades into a copy of the roster.
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
+        let (team_warnings, undecided) = matches.team_warnings();
         let messages =
-            [matches.unmatched.clone(), matches.team_warnings(), matches.spelling_warnings()]
-                .concat();
+            [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat();
         let is_complete = messages.is_empty();
         let mut filled = FilledRoster { table: self.roster.table.clone(), messages, is_complete };
         let title = &self.column.title;
@@ -68,7 +68,7 @@ impl Gradebook {
         let mut totals = Vec::new();
         for &row in self.column.scales.keys() {
             if let Match::Own(grade) | Match::Shared(grade, _) = matches.get(row) {
-                totals.extend(grade.doubts().is_empty().then_some(grade.of));
+                totals.push(grade.of);
             }
         }
         // Scaled points would reward a student for leaving out a lab.
@@ -88,6 +88,7 @@ impl Gradebook {
                 (Match::Own(grade) | Match::Shared(grade, _), _) if !grade.doubts().is_empty() => {
                     format!("the {} points of {} are in doubt", grade.points, grade.name)
                 }
+                _ if undecided.contains(&row) => "the team has several uploads".to_owned(),
                 _ if other_total.is_some() => continue,
                 (Match::Own(grade) | Match::Shared(grade, _), Ok(scale)) => {
                     let new = scale.format(grade);

@@ -112,8 +112,7 @@ pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<()> 
 }
 
 fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
-    let view = student_view::redact(row);
-    let grade = match &view {
+    let mut grade = match student_view::redact(row) {
         Ok(grade) => grade,
         Err(Fault::Packing(reason)) => {
             let output = format!(
@@ -124,6 +123,12 @@ fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
         }
         Err(_) => return None,
     };
+    let mut output = String::new();
+    for doubt in grade.doubts.iter().flatten() {
+        let _ = writeln!(output, "This score is in doubt: {}", printing::escaped(&doubt.reason));
+        grade.notes.retain(|note| *note != doubt.reason);
+    }
+    let grade = &grade;
     let test = |test: &TestGrade| {
         json!({
             "name": format!("{}: {}", test.part, test.tally.name()),
@@ -133,10 +138,6 @@ fn results_json(row: Row<'_>, kit: &str) -> Option<Value> {
             "visibility": if test.hidden { "after_published" } else { "visible" },
         })
     };
-    let mut output = String::new();
-    for doubt in grade.doubts() {
-        let _ = writeln!(output, "This score is in doubt: {}", printing::escaped(&doubt.reason));
-    }
     Some(json!({
         "score": grade.points,
         "execution_time": grade.wall_s.ceil() as u64,
@@ -170,8 +171,10 @@ mod tests {
     fn a_doubt_stands_beside_the_score() {
         let mut grade = report::tests::sample_grade();
         grade.doubts = Some(vec![crate::lab::grader::doubts::Kind::TimeLimit.because("too slow")]);
+        grade.notes.push("too slow".into());
         let found = results_json(Ok(&grade), "abc").unwrap();
         assert_eq!(found["score"], 4.0);
+        assert_eq!(found.to_string().matches("too slow").count(), 1);
         assert!(
             found["output"].as_str().unwrap().starts_with("This score is in doubt: too slow\n")
         );

@@ -69,6 +69,9 @@ pub(super) struct Results {
     /// The submissions that other shards grade. A new student moves some from shard to shard.
     #[serde(skip)]
     pub(super) in_other_shards: BTreeSet<String>,
+    /// The submissions whose latest grade has a temporary doubt, and waits for a new one.
+    #[serde(skip)]
+    pub(super) regrades: BTreeSet<String>,
 }
 
 /// Why a submission has no grade.

@@ -162,9 +162,10 @@ impl<'a> Matches<'a> {
     }
 
     /// Returns a warning for each team whose members get different grades, and for each team whose
-    /// own upload counts for none of them.
-    pub(super) fn team_warnings(&self) -> Vec<String> {
+    /// own upload counts for none of them. Also returns the rows of these teams.
+    pub(super) fn team_warnings(&self) -> (Vec<String>, BTreeSet<usize>) {
         let mut warnings = Vec::new();
+        let mut undecided = BTreeSet::new();
         for &row in &self.roster.student_rows {
             let Some(team) = self.roster.team_name(row).map(composed) else { continue };
             let members = self.roster.teammates(row);
@@ -182,12 +183,14 @@ impl<'a> Matches<'a> {
             }
             let names = self.labels(&of_members);
             if points.iter().any(|it| *it != points[0]) {
+                undecided.extend(members);
                 warnings.push(format!(
                     "warning: the members of the team {team:?} get different grades, from {names}: \
                      {TEAM_REMEDY}, or clear their cells in the column Team"
                 ));
             }
             if !unused.is_empty() {
+                undecided.extend(members);
                 warnings.push(format!(
                     "warning: {} counts for nobody, because the members of the team {team:?} have \
                      {names}: {TEAM_REMEDY}",
@@ -195,7 +198,7 @@ impl<'a> Matches<'a> {
                 ));
             }
         }
-        warnings
+        (warnings, undecided)
     }
 
     /// Returns a warning for each set of teams with similar names and different grades. They may

@@ -1,5 +1,6 @@
 //! The grading scheme: selects the tests and seeds, and converts the runs into points.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -47,11 +48,12 @@ pub(super) struct PlannedTest {
 }
 
 impl<'a> Scheme<'a> {
-    /// Returns whether the real-time runs of a lab start each server as a process. Raft's always do,
-    /// because threads would let its state survive a crash in a static. In the other labs, a static
-    /// that numbers the clerks is harmless.
-    pub(super) fn has_processes(&self, lab: &Lab) -> bool {
-        lab.has_processes && (self.rules.processes || lab.package == "raft")
+    /// Returns whether the real-time runs of a test start each server as a process. Raft's public
+    /// tests always do, because threads would let its state survive a crash in a static. A hidden
+    /// test may need threads. In the other labs, a static that numbers the clerks is harmless.
+    pub(super) fn has_processes(&self, test: &Test) -> bool {
+        Lab::of(&test.package).is_some_and(|lab| lab.has_processes)
+            && (self.rules.processes || test.package == "raft" && !points::is_hidden(test))
     }
 
     /// Returns whether the instructor has chosen the year.
@@ -146,15 +148,17 @@ impl<'a> Scheme<'a> {
             let mut chosen: Vec<_> =
                 own().filter(|test| is_named(test) || is_added(test)).collect();
             chosen.sort_by_key(|test| test.name_suffix());
-            let mut last_part = "";
+            let mut seen = BTreeSet::new();
             for test in chosen {
                 let points = if worth(test) == 0.0 && is_added(test) { each } else { worth(test) };
                 if points > 0.0 {
                     // Real time is slow, so by default only the first test of each part uses it.
-                    let is_first =
-                        std::mem::replace(&mut last_part, test.name_suffix()) != test.name_suffix();
+                    // A hidden test does not take that run from the first public one.
+                    let (part, is_hidden) = (test.name_suffix(), points::is_hidden(test));
+                    let is_first = !seen.contains(&(part, false)) && seen.insert((part, is_hidden));
                     // The first one may restart no server, and then its processes prove nothing.
-                    let restarts = lab.package == "raft" && test.name().starts_with("persist_");
+                    let restarts =
+                        lab.package == "raft" && !is_hidden && test.name().starts_with("persist_");
                     let real_runs = self.rules.real.unwrap_or((is_first || restarts).into());
                     let real_runs = if is_added(test) { 0 } else { real_runs };
                     plan.push(PlannedTest {
@@ -290,6 +294,16 @@ mod tests {
         with_scheme(Rubric::default(), |scheme| {
             let plan = scheme.plan(&names.map(|name| Test::new("raft", name))).unwrap();
             assert_eq!(Vec::from_iter(plan.iter().map(|test| test.real_runs)), [1, 0, 1]);
+        });
+    }
+
+    #[test]
+    fn a_hidden_test_keeps_its_threads_and_leaves_the_processes_to_a_public_one() {
+        let names = ["hidden_a::b_2D", "hidden_a::persist_2D", "snapshot::snapshot_basic_2D"];
+        with_scheme(Rubric::default(), |scheme| {
+            let plan = scheme.plan(&names.map(|name| Test::new("raft", name))).unwrap();
+            let runs = plan.iter().map(|it| (it.real_runs, scheme.has_processes(&it.test)));
+            assert_eq!(Vec::from_iter(runs), [(1, false), (0, false), (1, true)]);
         });
     }
 

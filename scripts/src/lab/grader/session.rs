@@ -6,7 +6,6 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use handout::course::Lab;
 use record::{FailureKind, Finding};
 
 use super::build_workspace::{Artifacts, BuildWorkspace};
@@ -49,6 +48,8 @@ pub(super) struct Grader<'a> {
     pub(super) machine: Machine,
     /// The sandbox of the runs.
     pub(super) sandbox: Sandbox,
+    /// The value of `--memory`.
+    pub(super) memory: Option<u64>,
     pub(super) stop: StopFlag,
     /// When the time limit ends all runs.
     pub(super) deadline: Option<Instant>,
@@ -123,8 +124,7 @@ impl<'a> Session<'a> {
         let processes = self.process_runner()?;
         in_parallel(self.runnable_tests(), |test| {
             let once = starts_processes(&test.0.test).then_some((&runners[0], 1));
-            let lab = Lab::of(&test.0.test.package);
-            let has_processes = lab.is_some_and(|lab| self.grader.scheme.has_processes(lab));
+            let has_processes = self.grader.scheme.has_processes(&test.0.test);
             let runner = if has_processes { &processes } else { &runners[1] };
             let real = (1..=test.0.real_runs).map(|number| (runner, number));
             for (runner, number) in once.into_iter().chain(real) {
@@ -166,8 +166,7 @@ impl<'a> Session<'a> {
         let mut runner = self.runner(Clock::Real, false)?;
         runner.servers_as_processes = true;
         if let Some(Sandbox { limits, .. }) = &mut runner.sandbox {
-            limits.processes *= usize::from(MULTIPROCESS_LIMIT_FACTOR);
-            limits.memory *= u64::from(MULTIPROCESS_LIMIT_FACTOR);
+            *limits = multiprocess_limits(*limits, self.grader.memory);
         }
         Ok(runner)
     }
@@ -255,6 +254,16 @@ impl Attempt {
     }
 }
 
+/// Raises the limits for servers that are processes. `--memory` stays, because the machine may have
+/// no more, as on Gradescope.
+fn multiprocess_limits(limits: Limits, memory: Option<u64>) -> Limits {
+    Limits {
+        processes: limits.processes * usize::from(MULTIPROCESS_LIMIT_FACTOR),
+        memory: memory.unwrap_or(limits.memory * u64::from(MULTIPROCESS_LIMIT_FACTOR)),
+        ..limits
+    }
+}
+
 /// Looks up an environment variable of the runs, which inherit none from the grader.
 fn run_env_var(name: &str) -> Option<String> {
     let (only, value) = NO_STATE_CHECKS;
@@ -306,6 +315,13 @@ mod tests {
         };
         let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
         attempt.retry_reason(was_disturbed).is_some()
+    }
+
+    #[test]
+    fn processes_get_no_more_memory_than_the_instructor_allows() {
+        let limits = Limits { memory: 512, ..RUN_LIMITS };
+        assert_eq!(multiprocess_limits(limits, Some(512)).memory, 512);
+        assert_eq!(multiprocess_limits(RUN_LIMITS, None).memory, 4096);
     }
 
     #[test]

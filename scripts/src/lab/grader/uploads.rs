@@ -43,6 +43,9 @@ impl Results {
 
     /// Returns the latest result with a name, whether it counts or not.
     pub(super) fn latest_result(&self, name: &str) -> Option<Row<'_>> {
+        if self.regrades.contains(name) {
+            return Some(Err(&Fault::Pending));
+        }
         if let Some(fault) = self.not_graded.get(name) {
             return Some(Err(fault));
         }
@@ -70,7 +73,7 @@ impl Results {
     ///
     /// Code without a grade becomes the latest upload, and waits for the grader. Code that already
     /// has a grade keeps its position. For example, grading Ann's first archive again does not make
-    /// it newer than her second one.
+    /// it newer than her second one. That holds even if a doubt makes the grader run it again.
     pub(super) fn add_entries(&mut self, entries: &[Entry]) {
         let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
         let mut uploads = self.take_uploads();
@@ -86,6 +89,11 @@ impl Results {
             let at = uploads.iter().rposition(is_same).unwrap_or(uploads.len());
             if at == uploads.len() {
                 uploads.push(Upload::new(&entry.name, Err(Fault::Pending)));
+            }
+            let is_latest = uploads[at + 1..].iter().all(|later| later.name != entry.name);
+            let mut doubts = uploads[at].result.iter().flat_map(Grade::doubts);
+            if is_latest && doubts.any(|doubt| doubt.kind.is_temporary()) {
+                self.regrades.insert(entry.name.clone());
             }
             if let Some(export) = self.last_export_with(&entry.name) {
                 uploads[at].students.clone_from(&self.exports[export].submissions[&entry.name]);
@@ -119,9 +127,16 @@ impl Results {
         self.store_uploads(uploads);
     }
 
-    /// Sets the result of a submission that has no grade yet.
+    /// Sets the result of a submission that waits for the grader.
     pub(super) fn set_result(&mut self, name: &str, result: Outcome) {
         let mut uploads = self.take_uploads();
+        if self.regrades.remove(name)
+            && result.is_ok()
+            && let Some(old) = uploads.iter_mut().rfind(|it| it.name == name)
+        {
+            old.result = result;
+            return self.store_uploads(uploads);
+        }
         let mut new = Upload::new(name, result);
         if let Some(at) = uploads.iter().rposition(|it| it.name == name && it.result.is_err()) {
             new.students = uploads.remove(at).students;

@@ -150,6 +150,9 @@ fn grades_with_different_totals_change_no_cell() {
     class.results.submissions[1].of = 60.0;
     class.save();
     class.assert_fills(&[], 1, "ID,Grade [100]\na,\nb,\n");
+    class.results.submissions[1].doubts = Some(vec![Kind::Solution.because("it is ours")]);
+    class.save();
+    class.assert_fills(&[], 1, "ID,Grade [100]\na,\nb,\n");
 }
 
 #[test]
@@ -225,12 +228,12 @@ fn the_same_flag_gives_a_team_one_grade() {
                    points and b with 30 points: add --same EARLIER LATER";
     assert!(filled.messages.iter().any(|it| it.starts_with(warning)), "{:?}", filled.messages);
     let mut class = Class::new(&files);
-    class.assert_fills(&[], 1, "ID,Team,Grade\na,Team 1,<10>\nb,Team  1.0,<30>\n");
+    class.assert_fills(&[], 1, "ID,Team,Grade\na,Team 1,\nb,Team  1.0,\n");
     class.assert_fills(&[], 0, "ID,Team,Grade\na,1/12,<10>\nb,11/2,<30>\n");
     let sheet = "ID,Team,Grade\na,Red,<30>\nb,Red,<30>\n";
     class.assert_fills(&["--same", "a", "b"], 0, sheet);
     class.grade(&[("Red.zip", "20")]);
-    class.assert_fills(&["--same", "a", "b"], 1, sheet);
+    class.assert_fills(&["--same", "a", "b"], 1, &sheet.replace("<30>", ""));
     let options = ["--same", "a", "Red", "--same", "b", "Red"];
     class.assert_fills(&options, 0, &sheet.replace("30", "20"));
 }

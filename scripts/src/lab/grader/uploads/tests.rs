@@ -6,6 +6,7 @@ use std::path::Path;
 
 use super::*;
 use crate::lab::grader::discovery::Download;
+use crate::lab::grader::doubts::Kind;
 use crate::lab::grader::{audit, csv_report, discovery, downloads, gradebook};
 use crate::lab::handin::submission::Submission;
 use crate::lab::handin::submission::tests::items;
@@ -169,14 +170,18 @@ fn check_random_roster(seed: u64) {
             grades.push("40");
         }
         is_complete &= grades.len() < 2;
+        let mut is_undecided = false;
         if is_team {
             let has_equal_grades = of_members.iter().all(|grade| *grade == of_members[0]);
             let is_unused = is_named && members.iter().all(|it| !it.3.is_empty());
             is_complete &= has_equal_grades && !is_unused;
+            let clear = members.iter().filter(|it| it.3.len() == 1).map(|it| &it.3);
+            is_undecided = is_unused || BTreeSet::from_iter(clear).len() > 1;
         } else if heading == "Team" && *team == doubtful && own.is_empty() {
             is_complete &= of_members.is_empty();
         }
         let (cell, message) = match (&grades[..], *old) {
+            _ if is_undecided => (*old, Some("keeps the old value".to_owned())),
             ([new], "" | "-") => (*new, is_shared.then(|| format!("shares {new} "))),
             ([new], _) if keeps || *old == "EX" => (*old, Some(format!("{old} instead of {new}"))),
             ([new], _) => (*new, Some(format!("from {old} to {new}"))),
@@ -331,6 +336,29 @@ fn a_repeated_upload_keeps_its_position() {
         results.overwrite(&class);
         grade(&mut results, &class, 0);
         assert_eq!((points(&results), results.outdated_entries(&class)), (vec![1.0, 3.0], vec![]));
+    }
+}
+
+#[test]
+fn an_upload_in_doubt_is_graded_again_in_its_position() {
+    let in_doubt = |name, kind: Kind| {
+        let mut results = Results::default();
+        grade(&mut results, &[entry(name, "1")], 1);
+        results.submissions[0].doubts = Some(vec![kind.because("it may be wrong")]);
+        results
+    };
+    for [old, new] in [["ann"; 2], ["B_7_assignsubmission_file_z", "B_7_assignsubmission_file_a"]] {
+        let mut results = in_doubt(old, Kind::Load);
+        grade(&mut results, &[entry(new, "2")], 1);
+        grade(&mut results, &[entry(old, "1")], 1);
+        assert_eq!((points(&results), results.superseded.len()), (vec![2.0], 1), "{old}");
+    }
+    for (kind, doubts) in [(Kind::Load, 0), (Kind::TimeLimit, 0), (Kind::Year, 1)] {
+        let mut results = in_doubt("lab2-handin", kind);
+        let same = [entry("lab2-handin", "1")];
+        results.reject_unnamed_overwrite(&same).unwrap();
+        grade(&mut results, &same, 1);
+        assert_eq!((results.submissions[0].doubts().len(), results.superseded.len()), (doubts, 0));
     }
 }
 
