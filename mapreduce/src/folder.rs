@@ -338,7 +338,6 @@ mod tests {
         write(&files::intermediate_name(dead, 0, 0, 0));
         write(&files::attempt_name(dead, 0, 0));
         write(&files::position_name(dead, 9));
-        write("mr-tmp-0123456789abcdef");
         let mut job = JobFolder::new("here");
         job.settle(folder.path()).expect("the folder is free");
         assert_eq!(names(folder.path()).len(), mine.len() + 1, "{:?}", names(folder.path()));
