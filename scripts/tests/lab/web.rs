@@ -122,8 +122,10 @@ fn the_server_answers_only_local_requests_within_its_limits() {
 
     let second = Server::start(lab.path());
     assert_ne!(second.path, server.path);
-    let _idle = Vec::from_iter((0..32).map(|_| second.send("")));
-    assert!(read(second.send("")).ends_with("the server has 32 connections: try again\n"));
+    let mut idle = Vec::from_iter((0..32).map(|_| second.send("")));
+    let response = read(second.send("GET PATH HTTP/1.1\r\nHost: localhost\r\n\r\n"));
+    assert!(response.starts_with("HTTP/1.1 200"), "{response:.80}");
+    assert_eq!(read(idle.remove(0)), "", "the oldest idle connection makes room");
 }
 
 #[test]
