@@ -64,12 +64,12 @@ fn command(program: &str, bug: &str) -> Command {
     command
 }
 
-/// Runs `lab search`, or else dstest, which also plays. Returns its status and all its output.
+/// Runs a subcommand of `lab`, or else dstest. Returns its status and all its output.
 fn run(arguments: &str, bug: &str, input: &str) -> (i32, String) {
     let mut stdin = tempfile::tempfile().unwrap();
     stdin.write_all(input.as_bytes()).and_then(|()| stdin.rewind()).unwrap();
-    let is_search = arguments.starts_with("search");
-    let program = if is_search { env!("CARGO_BIN_EXE_lab") } else { env!("CARGO_BIN_EXE_dstest") };
+    let is_lab = ["search", "play", "explain"].iter().any(|name| arguments.starts_with(name));
+    let program = if is_lab { env!("CARGO_BIN_EXE_lab") } else { env!("CARGO_BIN_EXE_dstest") };
     let mut command = command(program, bug);
     let output = command.args(arguments.split(' ')).stdin(stdin).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();

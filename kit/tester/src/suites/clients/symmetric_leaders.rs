@@ -19,7 +19,7 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R>
 where
     Client<C, R>: RandomCalls + Store,
 {
-    /// Runs rounds with symmetric leaders ([`twins`](crate::faults::twins)). Each client has its own
+    /// Runs rounds with symmetric leaders ([`twins`]). Each client has its own
     /// key and value, so the history reveals a client that gets the reply to another one's request.
     #[track_caller]
     pub fn check_twins(&self) {
