@@ -8,7 +8,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use labrt::trace::{Form, Traced};
+use labrt::trace::{Encoding, Traced};
 
 use crate::ingress::IngressFaults;
 use crate::name::Name;
@@ -19,7 +19,7 @@ use crate::server::{Incarnation, Server};
 pub(crate) struct EndId(usize);
 
 impl Traced for EndId {
-    const FORM: Form = Form::Number;
+    const FORM: Encoding = Encoding::Number;
 
     fn number(self) -> u64 {
         self.0.number()
@@ -31,7 +31,7 @@ impl Traced for EndId {
 pub(crate) struct ServerId(usize);
 
 impl Traced for ServerId {
-    const FORM: Form = Form::Number;
+    const FORM: Encoding = Encoding::Number;
 
     fn number(self) -> u64 {
         self.0.number()

@@ -1,6 +1,6 @@
 //! Shows the events of a job on a timeline.
 
-use labrt::trace::{self, Form, Traced};
+use labrt::trace::{self, Encoding, Traced};
 
 use crate::event::Event;
 use crate::protocol::{TaskId, WorkerId};
@@ -22,7 +22,7 @@ const STEPS: &[&str] = &[
 ];
 
 impl Traced for Step {
-    const FORM: Form = Form::Word(STEPS);
+    const FORM: Encoding = Encoding::Word(STEPS);
 
     fn number(self) -> u64 {
         STEPS.iter().position(|&step| step == self.0).expect("every step is in STEPS") as u64

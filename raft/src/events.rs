@@ -1,6 +1,6 @@
 //! Raft's trace events: the steps of elections and of log entries.
 
-use labrt::trace::{Form, Traced};
+use labrt::trace::{Encoding, Traced};
 
 labrt::trace_events! {
     /// A server enters a term, changes its role or votes. `vote` is null until
@@ -39,7 +39,7 @@ pub(crate) struct RoleName(pub(crate) &'static str);
 const ROLES: &[&str] = &["follower", "candidate", "leader"];
 
 impl Traced for RoleName {
-    const FORM: Form = Form::Word(ROLES);
+    const FORM: Encoding = Encoding::Word(ROLES);
 
     fn number(self) -> u64 {
         ROLES.iter().position(|&role| role == self.0).expect("every role is in ROLES") as u64

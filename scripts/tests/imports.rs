@@ -35,8 +35,8 @@ fn no_module_imports_a_command() {
     assert!(wrong.is_empty(), "move what they need into a shared module:\n{}", wrong.join("\n"));
 }
 
-/// The tester's folders, the lowest first.
-const LAYERS: [&str; 7] = ["run", "rules", "faults", "cluster", "report", "driver", "scenario"];
+/// The folders of `tester-core`, the lowest first.
+const LAYERS: [&str; 4] = ["run", "rules", "faults", "cluster"];
 
 /// The files that may import a higher folder.
 const UPWARDS: [(&str, &str); 5] = [
@@ -67,6 +67,12 @@ fn the_folders_of_the_tester_import_only_lower_ones() {
         }
     }
     assert!(wrong.is_empty(), "the order is {LAYERS:?}, but:\n{}", wrong.join("\n"));
+}
+
+#[test]
+fn the_folders_of_the_driver_import_only_lower_ones() {
+    let layers = ["program", "report", "driver", "scenario", "lab_test"];
+    assert_layers("kit/tester-driver/src", &layers);
 }
 
 /// All top modules of `story`, the lowest first.

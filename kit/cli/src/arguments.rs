@@ -85,7 +85,6 @@ fn error_text(error: &clap::Error, arguments: &[OsString]) -> String {
 
 /// Hides the parts of each URL in a message that may hold a token. For example,
 /// `https://me:token@host/labs?key=token` becomes `https://***@host/labs?***`.
-#[doc(hidden)]
 pub fn without_credentials(message: &str) -> String {
     let mut words = Vec::new();
     for word in message.split(' ') {

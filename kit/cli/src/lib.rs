@@ -1,5 +1,7 @@
 //! The input of the kit's programs: command lines, users' files and pipes, and browsers' requests.
 //!
+//! This crate is internal to the kit, and may change in any release.
+//!
 //! [`parse`] reads a command line. [`Text`] and [`read`] handle gzip, UTF-16 and a byte order mark.
 //! [`undecorated`] strips colours, and the prefixes of CI and of containers, from a line of output.
 

@@ -118,7 +118,7 @@ impl NodeLink {
 
     fn dial(&self) -> Result<Arc<Connection>, String> {
         let (address, options) = (self.host.resolve()?, socket_options(self.token.clone()));
-        let timeout = options.greeting_limit;
+        let timeout = options.handshake_timeout;
         let end = labrpc_socket::dial(&address, options).map_err(|error| error.to_string())?;
         let client = NodeClient::new(end);
         let found = client.with_timeout(timeout).identity(&());

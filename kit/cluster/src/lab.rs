@@ -60,8 +60,7 @@ pub struct Server {
     /// The services that clerks and other servers call.
     pub services: Vec<Service>,
     /// Inspects the server: returns whether it considers itself the leader, and its state as text.
-    #[doc(alias = "inspect")]
-    pub look: Box<dyn Fn() -> (bool, String) + Send + Sync>,
+    pub inspect: Box<dyn Fn() -> (bool, String) + Send + Sync>,
 }
 
 /// Turns `KvServer::make(...)` into a [`Server`]. The server needs the methods that its tests
@@ -78,7 +77,7 @@ macro_rules! server {
         impl Optional for $kind {}
         let server = $kind::make($($argument),*);
         let services = server.services();
-        $crate::Server { services, look: Box::new(move || (server.is_leader(), server.describe())) }
+        $crate::Server { services, inspect: Box::new(move || (server.is_leader(), server.describe())) }
     }};
 }
 

@@ -2,6 +2,8 @@
 //! each persister. It implements `scripts/lab cluster`. The chapter "Run your
 //! store" of the handbook says how to use it.
 //!
+//! This crate is internal to the kit, and may change in any release.
+//!
 //! The crate depends on no lab. A binary describes one as a [`Lab`], and calls [`main`]. The same
 //! binary then plays three roles:
 //!

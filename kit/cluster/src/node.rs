@@ -95,7 +95,7 @@ pub(crate) fn start(
     let server = controller.map_or(layout.lab.server, |controller| controller.server)(setup);
     let services =
         server.services.into_iter().fold(labrpc::Server::new(), labrpc::Server::with_service);
-    *node.server.write() = Some(Arc::new(RunningServer { services, inspect: server.look }));
+    *node.server.write() = Some(Arc::new(RunningServer { services, inspect: server.inspect }));
     Ok(serving)
 }
 

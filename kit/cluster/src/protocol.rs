@@ -111,7 +111,11 @@ pub(crate) struct Status {
 }
 
 pub(crate) fn socket_options(token: Option<String>) -> labrpc_socket::Options {
-    labrpc_socket::Options { token, greeting_limit: Duration::from_secs(2), ..Default::default() }
+    labrpc_socket::Options {
+        token,
+        handshake_timeout: Duration::from_secs(2),
+        ..Default::default()
+    }
 }
 
 /// Returns whether a partition with this side separates two nodes.

@@ -37,7 +37,7 @@ impl EchoService for Echo {
 fn echo_server(_: Setup) -> Server {
     Server {
         services: vec![echo_service(Arc::new(Echo))],
-        look: Box::new(|| (true, String::new())),
+        inspect: Box::new(|| (true, String::new())),
     }
 }
 

@@ -135,7 +135,6 @@ impl Disk {
 
     /// Returns the stamp and the [`export`](Self::export) of a folder that no process uses, and
     /// leaves its journal as it is.
-    #[doc(hidden)]
     pub fn export_folder(folder: &Path, owner: &str) -> Result<(String, Bytes), DiskError> {
         let found = JournalDir::lock(folder, owner)?.read()?;
         let (stamp, image) = found.ok_or_else(|| DiskError::new(folder, "has no journal"))?;

@@ -1,5 +1,7 @@
 //! Durable storage for a [`Persister`](labrt::storage::Persister), using a write-ahead log.
 //!
+//! This crate is internal to the kit, and may change in any release.
+//!
 //! A save only updates memory, so it does not block, and the server may hold its lock.
 //! [`Disk::sync`] blocks until all earlier saves are durable. The host calls it before the server
 //! sends a request or reply, so no peer can observe a save that a power cut would undo. All saves

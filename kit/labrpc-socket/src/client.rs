@@ -144,7 +144,7 @@ struct InFlightCalls {
 impl Connection {
     fn dial(address: &Address, options: &Options) -> Result<Arc<Connection>, DialError> {
         let unreachable = |error| DialError::Unreachable { address: address.clone(), error };
-        let limit = options.greeting_limit;
+        let limit = options.handshake_timeout;
         let socket = connect(address, limit).map_err(unreachable)?;
         handshake::run_client(&socket, options).map_err(|error| match error {
             HandshakeError::Io(error) => unreachable(error),

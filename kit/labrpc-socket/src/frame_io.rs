@@ -81,7 +81,7 @@ pub(crate) fn split(
     options: &Options,
 ) -> io::Result<(FrameSender, FrameReceiver)> {
     ignore_if_closed(socket.set_read_timeout(Some(options.ping_period())))?;
-    ignore_if_closed(socket.set_write_timeout(Some(options.silence)))?;
+    ignore_if_closed(socket.set_write_timeout(Some(options.idle_timeout)))?;
     let sender = FrameSender {
         socket: Arc::clone(&socket),
         write_lock: Mutex::new(()),
@@ -93,7 +93,7 @@ pub(crate) fn split(
         undecoded: Vec::new(),
         last_received: Instant::now(),
         max_frame: options.max_frame,
-        max_idle: options.silence,
+        max_idle: options.idle_timeout,
     };
     Ok((sender, receiver))
 }

@@ -14,7 +14,7 @@
 //! otherwise tokens that differ only in trailing zeros would have the same proofs.
 //!
 //! Each side allows the whole handshake to take at most
-//! [`Options::greeting_limit`](crate::Options::greeting_limit).
+//! [`Options::handshake_timeout`](crate::Options::handshake_timeout).
 
 use std::fmt;
 use std::io::{self, Read, Write};
@@ -82,7 +82,7 @@ impl fmt::Display for HandshakeError {
 
 /// Performs the client's part of the handshake.
 pub(crate) fn run_client(socket: &Socket, options: &Options) -> Result<(), HandshakeError> {
-    let mut stream = Timed::new(socket, options.greeting_limit);
+    let mut stream = Timed::new(socket, options.handshake_timeout);
     let mine = send_hello(&mut stream)?;
     let nonces = [mine, receive_hello(&mut stream)?];
     stream.write_all(&proof_mac(options, ProofRole::Client, nonces).finalize().into_bytes())?;
@@ -105,7 +105,7 @@ pub(crate) fn run_server(
     options: &Options,
     has_room: impl FnOnce() -> bool,
 ) -> Result<(), HandshakeError> {
-    let mut stream = Timed::new(socket, options.greeting_limit);
+    let mut stream = Timed::new(socket, options.handshake_timeout);
     let mine = send_hello(&mut stream)?;
     let nonces = [receive_hello(&mut stream)?, mine];
     let mut proof = [0; 32];

@@ -62,7 +62,7 @@
 //!
 //! The client sends a ping from time to time, even if it is idle, and the
 //! server replies with a pong. A side that receives nothing for
-//! [`Options::silence`] considers the other side crashed. This detects a
+//! [`Options::idle_timeout`] considers the other side crashed. This detects a
 //! machine that lost power, and a peer that stops in the middle of a frame.
 //!
 //! # Who may connect
@@ -97,7 +97,7 @@
 //! To let further calls wait on the client's side, the server stops reading
 //! requests. If the system has no file descriptor, memory or thread for a
 //! connection or a call, the server closes the oldest connection that has not completed the
-//! handshake, and continues. A call that gets no thread within a quarter of [`Options::silence`]
+//! handshake, and continues. A call that gets no thread within a quarter of [`Options::idle_timeout`]
 //! ends without a reply.
 //!
 //! # Under the virtual clock

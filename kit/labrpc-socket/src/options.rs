@@ -16,11 +16,9 @@ pub struct Options {
     /// one reply.
     pub max_frame: usize,
     /// The timeout of the whole handshake. A client also uses it as its connect timeout.
-    #[doc(alias = "handshake_timeout")]
-    pub greeting_limit: Duration,
+    pub handshake_timeout: Duration,
     /// The idle timeout: a peer that sends not even a ping for this long counts as crashed.
-    #[doc(alias = "idle_timeout")]
-    pub silence: Duration,
+    pub idle_timeout: Duration,
     /// How long a call waits for its reply; `None` means forever.
     pub call_limit: Option<Duration>,
 }
@@ -33,8 +31,8 @@ impl Default for Options {
         Options {
             token: None,
             max_frame: 16 << 20,
-            greeting_limit: Duration::from_secs(5),
-            silence: Duration::from_secs(10),
+            handshake_timeout: Duration::from_secs(5),
+            idle_timeout: Duration::from_secs(10),
             call_limit: None,
         }
     }
@@ -43,7 +41,7 @@ impl Default for Options {
 impl Options {
     /// Short enough that a delayed ping or pong does not trigger the idle timeout.
     pub(crate) fn ping_period(&self) -> Duration {
-        self.silence / 4
+        self.idle_timeout / 4
     }
 }
 
@@ -53,8 +51,8 @@ impl fmt::Debug for Options {
         f.debug_struct("Options")
             .field("token", &self.token.as_ref().map(|_| "..."))
             .field("max_frame", &self.max_frame)
-            .field("greeting_limit", &self.greeting_limit)
-            .field("silence", &self.silence)
+            .field("handshake_timeout", &self.handshake_timeout)
+            .field("idle_timeout", &self.idle_timeout)
             .field("call_limit", &self.call_limit)
             .finish()
     }

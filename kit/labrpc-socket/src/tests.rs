@@ -29,7 +29,7 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A small frame limit, and an idle timeout that is short enough to wait for.
 fn tight_options() -> Options {
-    Options { max_frame: 1000, silence: Duration::from_millis(200), ..Options::default() }
+    Options { max_frame: 1000, idle_timeout: Duration::from_millis(200), ..Options::default() }
 }
 
 fn any_port() -> Address {
@@ -239,7 +239,7 @@ fn random_bytes_do_not_stop_the_service() {
 fn an_idle_connection_stays_open_and_a_silent_server_times_out() {
     let (serving, closes) = serve(tight_options());
     let end = dial(serving.address(), tight_options()).expect("the server is running");
-    thread::sleep(tight_options().silence * 3);
+    thread::sleep(tight_options().idle_timeout * 3);
     assert_eq!(echo(&end, "a"), Some("a".into()));
     assert!(closes.is_empty(), "the idle connection has ended");
 

@@ -66,7 +66,6 @@ pub(crate) fn enter_watcher() -> Option<ModeGuard> {
 
 /// Runs code that only a recorded run executes, such as a second serialization of a message. Its
 /// reads of the clock and of free locks do not change the run.
-#[doc(hidden)]
 pub fn without_side_effects<R>(work: impl FnOnce() -> R) -> R {
     let _watcher = enter_watcher();
     work()
@@ -144,7 +143,6 @@ pub fn show_replayed(is_on: bool) {
 static HIDES_ALL_LOGS: AtomicBool = AtomicBool::new(false);
 
 /// Suppresses the log lines of all runs in this process, as if they were replays.
-#[doc(hidden)]
 pub fn hide_lines() {
     HIDES_ALL_LOGS.store(true, Relaxed);
 }

@@ -40,7 +40,6 @@ pub struct Waiter {
     /// Where the thread waits, as `file:line`.
     pub place: String,
     /// The source file that spawned the thread, if known.
-    #[doc(hidden)]
     pub started_in: Option<&'static str>,
 }
 

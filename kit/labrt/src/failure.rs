@@ -31,7 +31,6 @@ impl Failure {
     }
 
     /// Returns the server that the failed thread has worked for.
-    #[doc(hidden)]
     pub fn server(&self) -> Option<usize> {
         self.thread.rsplit_once(SERVER_PREFIX)?.1.parse().ok()
     }

@@ -6,7 +6,7 @@ use std::{fmt, ptr};
 
 use bytes::Bytes;
 
-use crate::steps::{self, What};
+use crate::steps::{self, ActionKind};
 use crate::sync::Mutex;
 use crate::{sim, trace, work};
 
@@ -104,7 +104,7 @@ impl SavedState {
         if is_traced {
             trace::event(Persist { state: self.raft_state_size(), snapshot: self.snapshot.len() });
         }
-        steps::notify_watcher(What::Save(Location::caller()));
+        steps::notify_watcher(ActionKind::Save(Location::caller()));
         if let Some(observer) = &observer {
             observer.after(&change);
         }
@@ -170,7 +170,6 @@ impl Persister {
     }
 
     /// Repeats a save of another persister, without a second trace event.
-    #[doc(hidden)]
     #[track_caller]
     pub fn mirror(&self, change: &Change<'_>) {
         let mut saved = self.saved.lock();
@@ -188,7 +187,7 @@ impl Persister {
     /// Returns the saved Raft state; empty if nothing was saved.
     #[track_caller]
     pub fn raft_state(&self) -> Bytes {
-        steps::notify_watcher(What::Load(Location::caller()));
+        steps::notify_watcher(ActionKind::Load(Location::caller()));
         self.head_and_log()
     }
 
@@ -225,7 +224,6 @@ impl Persister {
     }
 
     /// Returns the head, the log and the snapshot, like [`peek_sizes`](Self::peek_sizes).
-    #[doc(hidden)]
     pub fn peek_parts(&self) -> Option<[Vec<u8>; 3]> {
         self.saved.peek(|saved| [saved.head.clone(), saved.log.to_vec(), saved.snapshot.to_vec()])
     }

@@ -35,8 +35,8 @@ use crate::sim;
 
 #[doc(hidden)]
 pub use kind::pad;
-pub use kind::{Declared, FIELDS, Field, Form, Kind, Traced, Value};
-pub use recorder::{Event, Moment, Origin, Recorder};
+pub use kind::{Declared, Encoding, FIELDS, Field, Kind, Traced, Value};
+pub use recorder::{Event, EventContext, Origin, Recorder};
 
 /// Records an event of a simulation, such as the sending of a message. Does
 /// nothing in real mode.
@@ -58,26 +58,22 @@ pub fn is_recorded() -> bool {
 }
 
 /// Lets the recorder truncate the next messages, until their sizes add up to `bytes`.
-#[doc(hidden)]
 pub fn keep_brief(bytes: u64) {
     sim::current().inspect(|sim| sim.truncation_budget.set(bytes));
 }
 
 /// Counts a message of this size, and returns whether [`keep_brief`] covers it.
-#[doc(hidden)]
 pub fn is_brief(bytes: u64) -> bool {
     let Some(left) = sim::current().map(|sim| &sim.truncation_budget) else { return false };
     left.replace(left.get().saturating_sub(bytes)) > bytes
 }
 
 /// Stores a value that all threads of this simulation can read with [`attachment`].
-#[doc(hidden)]
 pub fn attach(value: Arc<dyn Any + Send + Sync>) {
     sim::current().inspect(|sim| *sim.attachment.borrow_mut() = Some(value));
 }
 
 /// Returns a copy of the [attached](attach) value, if it has this type.
-#[doc(hidden)]
 pub fn attachment<T: Any + Clone>() -> Option<T> {
     sim::current()?.attachment.borrow().as_ref()?.downcast_ref().cloned()
 }

@@ -78,7 +78,6 @@ impl PartitionReport {
     /// Returns the position of the first operation that cannot be linearized: the first to return
     /// among those outside the longest partial linearization. `None` unless the partition is
     /// refuted.
-    #[doc(hidden)]
     pub fn culprit<I, O>(&self, history: &[Operation<I, O>]) -> Option<usize> {
         if self.verdict != Verdict::Illegal {
             return None;

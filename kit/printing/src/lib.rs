@@ -26,7 +26,6 @@ mod stdout;
 mod wrap;
 
 pub use abbreviate::{GAP, readable, without_middle};
-#[doc(hidden)]
 pub use abbreviate::{break_line, prefix, short_hash, truncated, with_hashed_middle};
 #[doc(hidden)]
 pub use diagnostic::print_error_line;
@@ -36,5 +35,4 @@ pub use panic_hook::escape_panics;
 pub use portability::{needs_unix, with_slashes};
 pub use quote::{Shell, shell_quoted};
 pub use stdout::{data_written, to_stdout};
-#[doc(hidden)]
 pub use wrap::{MIN_COLUMNS, columns, wrap};

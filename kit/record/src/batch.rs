@@ -12,8 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::code::Code;
 use crate::warning::WarnedRuns;
-use crate::{Diagnosis, FailureKind, Finding, earlier};
-#[doc(hidden)]
+use crate::{Diagnosis, FailureKind, Finding, legacy};
 pub use store::{load, save};
 
 /// dstest's file in Cargo's target folder: a list of batches.
@@ -23,11 +22,9 @@ pub const OF_DSTEST: &str = "dstest.json";
 pub const OF_TESTER: &str = "lab-runs";
 
 /// The sibling folder in which the tester stores failed seeds.
-#[doc(hidden)]
 pub const OF_SEEDS: &str = "lab-seeds";
 
 /// The minimum number of seeds that must pass before a failure counts as fixed.
-#[doc(hidden)]
 pub const MANY_SEEDS: u64 = 100;
 
 /// The number of seeds that confirms the fix of any failure, however rare.
@@ -46,7 +43,6 @@ pub struct Batch {
     /// Workspaces can share a target folder. Files of earlier versions name no workspace.
     pub workspace: Option<PathBuf>,
     /// The hashes of the tested sources. Absent in legacy files.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<Code>,
     /// The package of the test.
@@ -61,7 +57,6 @@ pub struct Batch {
     #[serde(default)]
     pub unknown: u64,
     /// The runs that have passed with a warning.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<WarnedRuns>,
     /// Lab seconds per run.
@@ -73,7 +68,6 @@ pub struct Batch {
     /// Whether this batch counts as [`MANY_SEEDS`] passes, although it may have fewer runs. If
     /// several tests failed in every run of the same code, `lab next` divides the seeds among them.
     /// For example, each of four such tests must pass only about a quarter of them.
-    #[doc(hidden)]
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_passed_share: bool,
 }
@@ -124,7 +118,6 @@ impl Batch {
     /// Returns how many seeds must pass before the failure of this batch counts as fixed, or 0. An
     /// edit moves the schedule, so the failed seed alone proves nothing. A bug that is still there
     /// would fail about three of these seeds, unless it is very rare.
-    #[doc(hidden)]
     pub fn seeds_for_fix(&self) -> u64 {
         match self.failures.first().map(|failure| failure.finding().kind) {
             None | Some(FailureKind::Todo | FailureKind::NotRun) => 0,
@@ -136,7 +129,6 @@ impl Batch {
     }
 
     /// Returns whether this batch passed at least `seeds` seeds on different code than `earlier`.
-    #[doc(hidden)]
     pub fn outruns(&self, earlier: &Batch, seeds: u64) -> bool {
         self.failed == 0 && self.credited_runs() >= seeds && self.code_differs(earlier)
     }
@@ -147,7 +139,6 @@ impl Batch {
     /// needs at least as many. A batch without one stays until different code passes as many seeds.
     /// For example, 100 passes in dstest's file may be the only proof that a failure in the file of
     /// `cargo test` is fixed, so one later pass must not replace them.
-    #[doc(hidden)]
     pub fn replaces(&self, earlier: &Batch) -> bool {
         if earlier.failed == 0 {
             return self.outruns(earlier, earlier.credited_runs());
@@ -227,7 +218,7 @@ impl Failure {
 
     /// Returns the failure's kind and evidence.
     pub fn finding(&self) -> Finding {
-        self.finding.clone().unwrap_or_else(|| earlier::finding(&self.message))
+        self.finding.clone().unwrap_or_else(|| legacy::finding(&self.message))
     }
 
     /// Returns the first sentence of the report, and the source location.

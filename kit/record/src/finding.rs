@@ -100,7 +100,6 @@ pub struct Finding {
     /// The kind of the failure.
     pub kind: FailureKind,
     /// What the report says first. The tester adds this to the results that it stores.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub diagnosis: Option<Diagnosis>,
     /// The file and line of the check. Unlike the panic location, it is the same in all tests.
@@ -154,33 +153,28 @@ pub struct Finding {
     pub rules: Vec<Rule>,
     /// The first invariant violation in a server's state view.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub breach: Option<Breach>,
+    pub breach: Option<InvariantViolation>,
     /// Whether the check assumes timely servers, for example that no election begins. In real
     /// time, a busy machine can then fail correct code.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub timed: bool,
     /// Whether the check is about when something happens, such as a late ping. Its failure then
     /// proves no violation of safety, whatever its kind.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub checks_timing: bool,
     /// Whether the test has invariants for a state view, but no server provided one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_view: bool,
     /// A mutable static that the simulated processes have shared, with its source line.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_static: Option<String>,
     /// Whether the seed reproduces the run only on Linux.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub needs_linux: bool,
     /// The writes that explain a wrong result, the most important first.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub writes: Vec<SuspectWrite>,
     /// What the check has compared at `servers`: `role`, `term` or `applied`.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub compared: Option<String>,
 }
@@ -218,10 +212,8 @@ pub enum WriteRole {
     /// The result has its effect, although a put began after it had returned.
     Late,
     /// The result has its effect, although it returned an error.
-    #[doc(hidden)]
     Rejected,
     /// It has written a key of the result. The check does not know whether it is at fault.
-    #[doc(hidden)]
     Involved,
 }
 
@@ -229,8 +221,7 @@ pub enum WriteRole {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-#[doc(alias = "invariant violation")]
-pub struct Breach {
+pub struct InvariantViolation {
     /// The name of the rule: a chapter and a number, as in `raft-2a:1`, or any text. It is empty if
     /// the steps do not show which rule is broken.
     pub rule: String,
@@ -246,7 +237,6 @@ pub struct Breach {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub diverged: bool,
     /// The first field in which they differ, such as `shards[3].values["k"]`, or else empty.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "String::is_empty")]
     pub field: String,
     /// Whether the evidence is what the servers' views show.
@@ -256,15 +246,12 @@ pub struct Breach {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_symptom: bool,
     /// The server and the time of each further step that the check cites.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub related: Vec<(u64, u64)>,
     /// The number of the thread that took the lock. `None` for a start, and for a wrong request.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub thread: Option<u64>,
     /// The instance, if the server runs many instances of its protocol.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub index: Option<u64>,
 }
@@ -304,7 +291,6 @@ impl Finding {
     }
 
     /// Adds [involved](WriteRole::Involved) writes, each with the time of its call and its text.
-    #[doc(hidden)]
     pub fn writes(self, writes: &[(i64, String)]) -> Self {
         let new =
             |(call, text): &(i64, String)| SuspectWrite::new(*call, text, WriteRole::Involved);
@@ -348,7 +334,6 @@ impl Finding {
     }
 
     /// Adds what the check has compared at its servers.
-    #[doc(hidden)]
     pub fn compared(self, field: impl Display) -> Self {
         Finding { compared: Some(field.to_string()), ..self }
     }
@@ -359,7 +344,6 @@ impl Finding {
     }
 
     /// Says whether the check is about when something happens.
-    #[doc(hidden)]
     pub fn checks_timing(self, checks_timing: &bool) -> Self {
         Finding { checks_timing: *checks_timing, ..self }
     }

@@ -19,7 +19,6 @@ pub const OMIT_PRIVATE: &str = "SCENARIO_OMIT_PRIVATE";
 pub const LATENCY_MS: u64 = 20;
 
 /// In the value of a field, an `Instant` is this character and its time in milliseconds.
-#[doc(hidden)]
 pub const INSTANT_MARKER: char = '⏱';
 
 /// Marks a frame in the output. It may follow an unterminated line of the code under test.
@@ -32,7 +31,6 @@ pub struct Frame {
     /// How many milliseconds the clocks have run since the line began.
     pub ms: u64,
     /// The time on the clock of each party, in milliseconds. Servers come before clients.
-    #[doc(hidden)]
     pub clocks_ms: Vec<u64>,
     /// The parties that have changed. Servers come before clients.
     pub parties: Vec<Party>,

@@ -15,16 +15,13 @@
 pub const TORTURE: &str = "X";
 
 /// The name suffix for the simulated version of a test that uses real processes.
-#[doc(hidden)]
 #[doc(alias = "simulated version")]
 pub const TWIN: &str = "twin";
 
 /// In a lab whose tests start real processes, the names of the other tests begin with this.
-#[doc(hidden)]
 pub const SIMULATED: &str = "simulated_";
 
 /// Returns the name that the simulated version of a course test would have.
-#[doc(hidden)]
 pub fn twin_of(path: &str) -> String {
     let (stem, _tag) = leaf(path).rsplit_once('_').unwrap_or_default();
     format!("{SIMULATED}{stem}_{TWIN}")

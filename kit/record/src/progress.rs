@@ -6,16 +6,13 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-#[doc(alias = "period without progress")]
-pub struct Stretch {
+pub struct PeriodWithoutProgress {
     /// When it begins: mostly at the last fault, or at the last result of a client.
     pub since: u64,
     /// For a service with clients: the time from which `links` count calls.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub counted_since: Option<u64>,
     /// Whether a service without `links` has had no call of a consensus layer either.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_consensus: bool,
     /// The servers that the test waits for.
@@ -30,7 +27,6 @@ pub struct Stretch {
     pub has_returned: bool,
     /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain and
     /// the history.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_cycle: bool,
     /// What has led to the wait. Each list has a heading, and then its sentences.
@@ -50,11 +46,9 @@ pub struct Stretch {
     /// Sentences about the other threads that are stuck, or have ended.
     pub threads: Vec<String>,
     /// If the chain ends at a blocked thread: a sentence about it that needs no context.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_end: Option<String>,
     /// If the failure is a cost: a sentence that quotes the longest field of the servers.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub longest_field: Option<String>,
 }
@@ -70,7 +64,6 @@ pub struct Link {
     /// The server, if it is known and the only one.
     pub to: Option<u64>,
     /// In a service with several groups: the group that is called.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub callee: Option<String>,
     /// The method, without its service.
@@ -85,7 +78,6 @@ pub struct Link {
     pub requests: Messages,
     /// The number of earlier calls that the other fields leave out, because nearly all requests
     /// are equal to the last one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "is_zero")]
     pub omitted: u64,
     /// How many of the last requests are equal.
@@ -93,11 +85,9 @@ pub struct Link {
     /// The replies, by their flags and variants. The most frequent are first.
     pub replies: Vec<Messages>,
     /// In a service: each server, if it is known, with its last reply or the lack of one.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub last_outcomes: Vec<(Option<u64>, String)>,
     /// If these calls succeed and do not explain the failure: a typical reply, for a single line.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub routine_reply: Option<String>,
     /// The number of calls that have returned without a reply.

@@ -46,7 +46,6 @@ pub struct Replay {
     /// The test's binary, if it must start without Cargo.
     pub program: Option<PathBuf>,
     /// Whether the run ends the process, so that libtest cannot show the output that it captures.
-    #[doc(hidden)]
     pub ends_process: bool,
     variables: Vec<(String, String)>,
 }
@@ -71,7 +70,6 @@ impl Replay {
     }
 
     /// Returns the command that tries `runs` random seeds.
-    #[doc(hidden)]
     pub fn batch_line(&self, runs: u64) -> String {
         let mut variables = vec![format!("LAB_RUNS={runs}")];
         variables.extend(self.variables_except(&["LAB_SEED", "LAB_EDITS", "VERBOSE"]));
@@ -87,7 +85,6 @@ impl Replay {
     }
 
     /// Like [`explain_line`](Self::explain_line), with a custom command for starting `lab`.
-    #[doc(hidden)]
     pub fn explain_line_of(&self, lab: &str) -> Option<String> {
         if self.variable("LAB_CLOCK") == Some("real") || self.variable("LAB_EDITS").is_some() {
             return None;
@@ -101,7 +98,6 @@ impl Replay {
     }
 
     /// Returns the command that plays a scenario's file with this seed in the browser.
-    #[doc(hidden)]
     pub fn web_line(&self, file: &[u8]) -> String {
         let Replay { package, seed, .. } = self;
         let file = Shell::HERE.quoted(file);

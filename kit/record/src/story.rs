@@ -21,7 +21,6 @@ pub struct Story {
     /// The states of the servers at `end`, as far as they fit into a report.
     pub states: Vec<(u64, String)>,
     /// The same states by field, for a table. Empty in older files.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<crate::progress::Field>,
     /// When these states were read. This is before `end` if a server is down or locked.
@@ -31,36 +30,29 @@ pub struct Story {
     /// From `lab explain`: how the risk of the failure rises.
     pub risks: Vec<Risk>,
     /// The period without progress, if any. Replaces the steps and states.
-    pub stretch: Option<crate::progress::Stretch>,
+    pub stretch: Option<crate::progress::PeriodWithoutProgress>,
     /// Set if the steps are a key history.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub life: Option<Life>,
+    pub life: Option<KeyHistory>,
     /// If the briefs of some steps are rows of a table: the names of its columns, aligned.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "String::is_empty")]
     pub columns: String,
     /// A custom report that the test formatted itself. Replaces the steps and states.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub account: Vec<String>,
     /// The words of a search that shows more, and the time at which it should begin.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub search: Option<(String, Option<u64>)>,
 }
 
 /// The metadata of a key history: its key, and counts of the omitted calls.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
-#[doc(alias = "key history")]
-pub struct Life {
+pub struct KeyHistory {
     /// The key, as messages show it.
     pub key: String,
     /// Whether the service has keys. Then the empty key is one of them.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_keys: bool,
     /// Its shard, if the service has shards.
@@ -72,7 +64,6 @@ pub struct Life {
 }
 
 /// The calls of one method inside a group.
-#[doc(hidden)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -101,11 +92,9 @@ pub struct Passage {
     /// The shorter form for a report. Empty in older files, and if no report has the step.
     pub brief: String,
     /// Whether a report leaves this step out.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_extra: bool,
     /// Whether this step breaks a rule or panics.
-    #[doc(hidden)]
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_marked: bool,
     /// 0 for the step that is most important, 1 for the next, and so on.

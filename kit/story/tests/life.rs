@@ -3,7 +3,7 @@
 use record::step::{Fault, Site, Step, What};
 use record::{FailureKind, Finding};
 use serde_json::{Value, json};
-use story::{Length, Steps, Told};
+use story::{Length, Steps, TraceSummary};
 
 /// S0 and S1 are one group, and S2 is another one. Events come a millisecond apart.
 struct TraceBuilder {
@@ -63,7 +63,7 @@ impl TraceBuilder {
     }
 
     fn assert_shows(self, finding: &Finding, texts: &[&str]) {
-        let lines = story::lines(&Told::new(self.steps, finding).story, Length::Core);
+        let lines = story::lines(&TraceSummary::new(self.steps, finding).story, Length::Core);
         let all = Vec::from_iter(lines.iter().flat_map(|line| line.split_whitespace())).join(" ");
         for text in texts {
             assert!(all.contains(text), "{text} is missing in {lines:#?}");
@@ -92,7 +92,7 @@ fn a_lost_key_shows_its_shard_transfers_and_counts_rejections() {
     run.call(Some(0), 1, r#"Log.Copy {"command":"k"}"#, "true");
     run.call(Some(0), 2, r#"Db.Pull {"part":7,"epoch":3}"#, r#"{"rows":{}}"#);
     run.operation(0, "", "");
-    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
+    let summary = TraceSummary::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let lines = story::lines(&summary.story, Length::Core);
     let expected = [
         r#"the history of "k" in shard 7, 5 of 12 steps, where S0 is a-0, S2 is b-0:"#,
@@ -144,7 +144,8 @@ fn a_transfer_is_not_blamed_for_a_write_that_the_result_has() {
     run.operation(0, "OGBhV", "");
     run.call(Some(2), 0, r#"Db.Install {"shard":7,"rows":{"k":"old"}}"#, "true");
     run.operation(0, "", "OGBhVOGBhV");
-    let story = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).key("k")).story;
+    let story =
+        TraceSummary::new(run.steps, &Finding::new(FailureKind::WrongResult).key("k")).story;
     let transfer = story.steps.iter().find(|step| step.text.contains("Install")).unwrap();
     assert!(transfer.text.ends_with(r#"(data with key "k")"#), "{}", transfer.text);
 }
@@ -258,7 +259,7 @@ fn a_handler_that_saves_the_old_snapshot_is_not_said_to_restore_one() {
         run.add(Some(0), json!({"kind": "persist", "of": handler, "snapshot": snapshot}));
     }
     run.operation(0, "", "");
-    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
+    let summary = TraceSummary::new(run.steps, &Finding::new(FailureKind::WrongHistory).key("k"));
     let text = story::lines(&summary.story, Length::Core).join("\n");
     assert!(text.contains("term=2 ⇒ true (saves a snapshot of 90 bytes)\n"), "{text}");
     assert!(text.contains("term=3 ⇒ true\n"), "{text}");
@@ -346,7 +347,8 @@ fn a_wrong_shard_assignment_shows_its_request() {
         run.t += 1_000_000;
         run.add(None, json!({"kind": "result", "text": "done"}));
     }
-    let summary = Told::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
+    let summary =
+        TraceSummary::new(run.steps, &Finding::new(FailureKind::WrongResult).index(&2).shard(&0));
     let [request, change] = &summary.story.steps[..] else { panic!("{:#?}", summary.story) };
     assert!(request.text.contains("gid=2") && change.text.contains("num 1 → 2"));
 }
@@ -381,7 +383,8 @@ fn a_request_is_late_only_if_a_newer_one_has_arrived() {
         for id in arrivals {
             run.add(Some(0), json!({"kind": "deliver", "of": id, "call": id}));
         }
-        let summary = Told::new(run.steps, &Finding::new(FailureKind::Assertion).servers([0]));
+        let summary =
+            TraceSummary::new(run.steps, &Finding::new(FailureKind::Assertion).servers([0]));
         assert_eq!(summary.has_late_request, is_late);
     }
 }
@@ -441,7 +444,7 @@ fn the_last_change_of_the_compared_field_is_shown_in_any_style() {
             run.add(Some(0), json!({"kind": "state", "of": 100 + n, "peer": 0, "text": text}));
         }
         let finding = Finding::new(FailureKind::WrongResult).servers([0]).compared("role");
-        let story = Told::new(run.steps, &finding).story;
+        let story = TraceSummary::new(run.steps, &finding).story;
         let first = story.steps.iter().find(|step| step.rank == 0).unwrap();
         assert!(first.text.contains(&format!("{name} {old} → {new}")), "{first:?}");
         assert_eq!(first.number, 19);
@@ -456,9 +459,9 @@ fn a_broken_rule_shows_its_step_and_what_it_undoes_without_filler() {
     }
     run.state(0, 7, "ticks=4 choice=None");
     let mut finding = Finding::new(FailureKind::BrokenRule);
-    let breach = finding.breach.insert(record::Breach::default());
+    let breach = finding.breach.insert(record::InvariantViolation::default());
     (breach.nanos, breach.thread, breach.place) = (run.t, Some(7), Some("a.rs:3".to_owned()));
-    let blocks = story::blocks(&Told::new(run.steps, &finding).story, &str::to_owned);
+    let blocks = story::blocks(&TraceSummary::new(run.steps, &finding).story, &str::to_owned);
     assert_eq!(blocks[0].rows, ["3 of 5 steps, where S0 is a-0:"]);
     assert!(blocks[1].rows[0].contains("choice None → Some(2)") && !blocks[1].is_marked);
     let wrong = ["5 0.009 S0: choice Some(2) → None", "        under the lock at a.rs:3"];
@@ -535,7 +538,7 @@ fn an_involved_write_shows_each_request_that_was_not_rejected() {
         run.call(None, 0, &format!(r#"Db.Read{number} {{"name":"k"}}"#), r#"{"Ok":"x"}"#);
     }
     let finding = Finding::new(FailureKind::WrongResult).key("k");
-    let summary = Told::new(run.steps, &finding.writes(&[(start, "a swap".to_owned())]));
+    let summary = TraceSummary::new(run.steps, &finding.writes(&[(start, "a swap".to_owned())]));
     let text = story::lines(&summary.story, Length::Core).join("\n");
     assert!(text.contains("once") && text.contains("twice") && !text.contains("Locked"), "{text}");
 }

@@ -2,7 +2,7 @@
 
 use record::step::{Fault, Parties, Site, Step, What};
 use record::{FailureKind, Finding};
-use story::{Length, Progress, Steps, Told};
+use story::{Length, Progress, Steps, TraceSummary};
 
 const MS: u64 = 1_000_000;
 
@@ -86,7 +86,7 @@ impl FakeRun {
     }
 
     fn lines(self) -> Vec<String> {
-        story::lines(&Told::of_stretch(self.progress, Steps::default()).story, Length::Core)
+        story::lines(&TraceSummary::of_stretch(self.progress, Steps::default()).story, Length::Core)
     }
 }
 
@@ -740,7 +740,7 @@ fn values_look_equal_only_if_they_are_equal() {
         for variant in [1, 2] {
             run.call([0, 2], "R.Go", &format!(r#"{{"data":{}}}"#, value(variant, true)), None);
         }
-        let story = Told::of_stretch(run.progress, Steps::default()).story;
+        let story = TraceSummary::of_stretch(run.progress, Steps::default()).story;
         let lines = story::lines(&story, Length::Core);
         assert!(lines.iter().all(|line| line.chars().count() <= 76), "{lines:#?}");
         let period = story.stretch.unwrap();
@@ -756,7 +756,7 @@ fn values_look_equal_only_if_they_are_equal() {
             let what = What::State { peer: 0, text: &format!("data={state}"), is_mixed: false };
             steps.take(&Step { t: 0, thread: 1, name: "", server: Some(0), site: None, what });
         }
-        let story = Told::new(steps, &Finding::default().servers([0])).story;
+        let story = TraceSummary::new(steps, &Finding::default().servers([0])).story;
         let (old, new) = story.steps[0].brief.split_once(" → ").expect("the step has a change");
         assert!(!old.ends_with(&format!(" {new}")), "{old} → {new}");
     }

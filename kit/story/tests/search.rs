@@ -2,7 +2,7 @@
 
 use record::step::{Step, What};
 use record::story::Story;
-use story::{Query, Search, Steps, Told};
+use story::{Query, Search, Steps, TraceSummary};
 
 fn search(words: &str) -> Search {
     Search::new(Query::new(words, None, false), 9_000_000_000, str::to_owned)
@@ -108,7 +108,7 @@ fn details_can_be_skipped() {
         let mut steps = Steps::until(9).with_details(keeps_details);
         let what = What::Detail { text: "a detail" };
         steps.take(&Step { t: 0, thread: 0, name: "main", server: None, site: None, what });
-        let lines = Told::of_account(Story::default(), steps).all_steps(str::to_owned);
+        let lines = TraceSummary::of_account(Story::default(), steps).all_steps(str::to_owned);
         assert_eq!(lines.contains("a detail"), keeps_details);
     }
 }

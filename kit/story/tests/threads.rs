@@ -1,7 +1,7 @@
 //! Tests how trace summaries show threads, which the tester's own tests cannot cover.
 
 use record::{FailureKind, Finding};
-use story::{Steps, Told};
+use story::{Steps, TraceSummary};
 
 /// Summarizes events that are a second apart. Each is a thread number and the other JSON fields.
 fn report(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
@@ -12,7 +12,7 @@ fn report(events: &[(u64, &str)], finding: &Finding) -> Vec<String> {
         let event: record::trace::Event = serde_json::from_str(&line).unwrap();
         steps.take(&event.step().unwrap());
     }
-    Told::new(steps, finding).story.steps.into_iter().map(|step| step.text).collect()
+    TraceSummary::new(steps, finding).story.steps.into_iter().map(|step| step.text).collect()
 }
 
 const SPAWN: (u64, &str) = (0, r#""server":0,"kind":"spawn","child":7"#);
@@ -109,7 +109,7 @@ fn a_short_line_keeps_a_lost_vote_before_lost_counters() {
         let event: record::trace::Event = serde_json::from_str(&line).unwrap();
         steps.take(&event.step().unwrap());
     }
-    let story = Told::new(steps, &Finding::new(FailureKind::Violation)).story;
+    let story = TraceSummary::new(steps, &Finding::new(FailureKind::Violation)).story;
     let brief = &story.steps[0].brief;
     assert!(brief.contains("Some(1) → None") && brief.contains(".."), "{brief}");
 }

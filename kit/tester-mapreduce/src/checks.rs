@@ -8,7 +8,7 @@ use tester::{Finding, finding};
 
 use crate::Coordinator;
 use crate::job::{DONE_POLL_INTERVAL, Job, WorkerSlot};
-use crate::journal::{Ending, Who};
+use crate::journal::{Actor, Ending};
 use crate::outputs::{Outputs, difference};
 use crate::process::Program;
 use crate::reference::reference;
@@ -40,9 +40,9 @@ pub enum Check {
     /// Too few tasks have run at the same time.
     Parallel,
     /// This worker has ended before the job was done.
-    EarlyEnd(Who),
+    EarlyEnd(Actor),
     /// This process exited with a nonzero status.
-    Status(Who),
+    Status(Actor),
     /// The job or a worker has not ended.
     NoEnd,
 }
@@ -52,7 +52,8 @@ impl Job<'_> {
     pub fn fail(&self, check: Check, finding: Finding, message: String) -> ! {
         let mut threads = Vec::new();
         for program in [&self.coordinator].into_iter().chain(&self.workers) {
-            let who = if program.who == Who::Coordinator { "the coordinator" } else { "a worker" };
+            let who =
+                if program.who == Actor::Coordinator { "the coordinator" } else { "a worker" };
             threads.extend(
                 program.threads().iter().map(|text| (program.who, format!("{who} {text}"))),
             );
@@ -209,7 +210,7 @@ impl Job<'_> {
         if let Some((ending, _)) = program.ending().filter(|(ending, _)| ending.is_failure()) {
             let finding = finding!(Crashed { found: ending });
             let expected = match program.who {
-                Who::Coordinator => "must exit with status 0",
+                Actor::Coordinator => "must exit with status 0",
                 _ => "must not fail before the job is done",
             };
             let message = format!("{} {ending}, but it {expected}", program.who);

@@ -9,7 +9,7 @@ use tester::Context;
 use crate::file_ops::sleep;
 use crate::publishing::note_interception;
 use crate::short_job::short_job;
-use crate::{Job, Program, Site, Solution, Who};
+use crate::{Actor, Job, Program, Site, Solution};
 
 /// How many of a worker's files are tried. A worker that reopens a log has many.
 const MAX_FILES: usize = 8;
@@ -20,7 +20,7 @@ const MAX_STALL: Duration = Duration::from_secs(20);
 
 /// A point at which a worker can stall. Each file that it writes has one of each kind.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum StallPoint {
+pub(crate) enum StallTime {
     BeforeOpen,
     BeforeFirstWrite,
     AfterFirstWrite,
@@ -30,14 +30,14 @@ pub(crate) enum StallPoint {
 #[derive(Default)]
 pub(crate) struct StallSchedule {
     /// The point of each remaining stall, and how many visits of that point to skip first.
-    remaining: Vec<(StallPoint, usize)>,
-    stalled_worker: Option<Who>,
+    remaining: Vec<(StallTime, usize)>,
+    stalled_worker: Option<Actor>,
 }
 
 impl StallSchedule {
-    fn begins_stall(&mut self, who: Who, point: StallPoint) -> bool {
+    fn begins_stall(&mut self, who: Actor, point: StallTime) -> bool {
         let Some((next, skips)) = self.remaining.first_mut() else { return false };
-        if *next != point || who == Who::Coordinator || self.stalled_worker == Some(who) {
+        if *next != point || who == Actor::Coordinator || self.stalled_worker == Some(who) {
             return false;
         }
         if *skips > 0 {
@@ -52,15 +52,15 @@ impl StallSchedule {
 
 impl Program {
     /// Stalls the calling thread if the job's schedule says so.
-    pub(crate) fn stall_if_scheduled(&self, point: StallPoint, file: &str) {
+    pub(crate) fn stall_if_scheduled(&self, point: StallTime, file: &str) {
         let schedule = &self.machine.files.stall_schedule;
         if labrt::thread::panicking() || !schedule.with(|it| it.begins_stall(self.who, point)) {
             return;
         }
         let when = match point {
-            StallPoint::BeforeOpen => "before it opened",
-            StallPoint::BeforeFirstWrite => "between opening and writing",
-            StallPoint::AfterFirstWrite => "after it wrote to",
+            StallTime::BeforeOpen => "before it opened",
+            StallTime::BeforeFirstWrite => "between opening and writing",
+            StallTime::AfterFirstWrite => "after it wrote to",
         };
         self.note_fault(format!("was paused by the test {when} {file}"));
         let deadline = time::peek() + MAX_STALL;
@@ -75,7 +75,7 @@ impl Program {
 
 /// Runs and checks jobs for each pair of files that two workers write.
 pub fn overlap_attempts(test: &Context, solution: Solution) {
-    use StallPoint::{AfterFirstWrite, BeforeFirstWrite, BeforeOpen};
+    use StallTime::{AfterFirstWrite, BeforeFirstWrite, BeforeOpen};
 
     note_interception(test);
     let site = Site::new(test);
@@ -98,7 +98,7 @@ pub fn overlap_attempts(test: &Context, solution: Solution) {
 }
 
 /// Runs and checks a job with one task in each phase. Returns how many of the stalls happened.
-fn run_job(site: &Site, solution: Solution, stalls: &[(StallPoint, usize)]) -> usize {
+fn run_job(site: &Site, solution: Solution, stalls: &[(StallTime, usize)]) -> usize {
     let (folder, plan) = short_job(1, 2, Box::new(|_, _, _| {}));
     let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
     job.machine.files.stall_schedule.with(|schedule| schedule.remaining = stalls.to_vec());

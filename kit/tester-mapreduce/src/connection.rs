@@ -11,7 +11,7 @@ use labrt::time::{Duration, Instant};
 
 use crate::env::{Faults, LONGEST};
 use crate::job::DONE_POLL_INTERVAL;
-use crate::journal::{self, What, Who};
+use crate::journal::{self, Actor, Event};
 use crate::process::Program;
 
 type Reply = Result<Option<Payload>, CallError>;
@@ -31,7 +31,7 @@ pub(crate) type TaskReports = Arc<Mutex<Vec<Call>>>;
 pub(crate) struct CoordinatorLink {
     /// A reliable connection to the coordinator. This module adds the faults.
     pub(crate) end: ClientEnd,
-    pub(crate) caller: Who,
+    pub(crate) caller: Actor,
     pub(crate) coordinator: Arc<Program>,
 }
 
@@ -74,11 +74,11 @@ impl CoordinatorLink {
         };
         let machine = &self.coordinator.machine;
         let before = machine.record_state();
-        let step = machine.journal.with(|journal| journal.add(self.caller, What::Call(entry)));
+        let step = machine.journal.with(|journal| journal.add(self.caller, Event::Call(entry)));
         let reply = self.end.transport().call(MethodName::parse(&method)?, argument, None)?;
         let states = before.zip(machine.record_state());
         machine.journal.with(|journal| {
-            if let (What::Call(call), Some(reply)) = (&mut journal.steps[step].what, &reply) {
+            if let (Event::Call(call), Some(reply)) = (&mut journal.steps[step].what, &reply) {
                 call.reply = Some((journal::now(), reply.content().unwrap_or_default().to_owned()));
                 call.states = states;
             }
@@ -174,7 +174,7 @@ impl Transport for RecordingTransport {
         let name = strip_service_name(method.as_str());
         let reply = self.end.transport().call(method, argument, deadline)?;
         if reply.is_none() {
-            self.worker.note(What::Unanswered(name));
+            self.worker.note(Event::Unanswered(name));
         }
         Ok(reply)
     }

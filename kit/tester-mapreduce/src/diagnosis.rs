@@ -15,7 +15,7 @@ mod progress;
 mod tests;
 
 use crate::checks::Check;
-use crate::journal::{Step, Who};
+use crate::journal::{Actor, Step};
 use crate::rule::{self, Rule};
 use crate::tasks::{Task, Tasks};
 
@@ -113,12 +113,12 @@ impl Tasks<'_> {
     }
 
     /// Explains a process's panic or exit status.
-    fn explain_exit(&self, who: Who) -> Option<Diagnosis> {
+    fn explain_exit(&self, who: Actor) -> Option<Diagnosis> {
         let (end, ending) = self.journal.end_of(who)?;
         let is_open = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
         let call = self.journal.panicked_call.or(self.journal.last(end, is_open));
         let caller = call.map(|call| self.steps[call].who);
-        if who == Who::Coordinator && caller == Some(Who::EarlierJob) {
+        if who == Actor::Coordinator && caller == Some(Actor::EarlierJob) {
             let action = format!("{ending} while it handled a call of the earlier job");
             return self
                 .find_stale_call(end)
@@ -129,7 +129,7 @@ impl Tasks<'_> {
         steps.retain(|&step| self.steps[end].at - self.steps[step].at < 0.001);
         let status = match who {
             _ if !ending.is_failure() => None,
-            Who::Coordinator => {
+            Actor::Coordinator => {
                 Some(self.actor_error(end, &ending.to_string()).rule(rule::EXIT_STATUS))
             }
             _ => self.early_exit(who),
@@ -138,7 +138,7 @@ impl Tasks<'_> {
     }
 
     /// Returns a process's steps between its last RPC before `step` and its next one.
-    fn steps_between_rpcs(&self, who: Who, step: usize) -> Vec<usize> {
+    fn steps_between_rpcs(&self, who: Actor, step: usize) -> Vec<usize> {
         let is_call =
             |it: &Step| it.who == who && it.call().is_some_and(|call| !self.is_heartbeat(call));
         let start = self.journal.last(step, is_call).unwrap_or(0);
@@ -147,12 +147,12 @@ impl Tasks<'_> {
     }
 
     fn has_earlier_job(&self) -> bool {
-        self.steps.iter().any(|step| step.who == Who::EarlierJob)
+        self.steps.iter().any(|step| step.who == Actor::EarlierJob)
     }
 
     /// Finds a call from the previous job that changed the coordinator's state before `step`.
     fn find_stale_call(&self, step: usize) -> Option<Diagnosis> {
-        let is_old = |index: &usize| self.steps[*index].who == Who::EarlierJob;
+        let is_old = |index: &usize| self.steps[*index].who == Actor::EarlierJob;
         let change = (0..step).filter(is_old).find(|&call| self.journal.effect(call).is_some())?;
         Some(
             self.error_at(change, "a call of the earlier job changed the coordinator's state")

@@ -13,14 +13,14 @@ use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::{Duration, Instant};
-use tester::programs::Shared;
+use tester::unstable::Shared;
 use tester::{CheckResult, Context};
 
 use crate::checks::JOB_START;
 use crate::env::names;
-use crate::journal::{What, now};
+use crate::journal::{Event, now};
 use crate::short_job::{AttemptHook, Phase, other_job, short_job};
-use crate::{Job, Site, Solution, WITH_FAULTS, Who, are_watched};
+use crate::{Actor, Job, Site, Solution, WITH_FAULTS, are_watched};
 
 /// The number of tasks in each phase.
 const TASKS: usize = 2;
@@ -59,8 +59,8 @@ pub fn resume_old_workers(test: &Context, solution: Solution) {
         thread::sleep(RESTART_DELAY);
         let mut job = Job::start(solution, &site, folder.path(), plan);
         old.machine.next_job.with(|next| *next = Some(Arc::clone(&job.machine)));
-        let fault = What::Fault("was still paused in its task".to_owned());
-        job.machine.journal.with(|journal| journal.add(Who::EarlierJob, fault));
+        let fault = Event::Fault("was still paused in its task".to_owned());
+        job.machine.journal.with(|journal| journal.add(Actor::EarlierJob, fault));
         job.check();
         for worker in &old.workers {
             worker.crash("after the next job");

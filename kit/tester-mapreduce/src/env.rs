@@ -28,7 +28,7 @@ impl Faults {
 
     /// Decides whether to inject a fault now: with probability `1 / odds`, while the budget lasts.
     #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
-    pub fn strike(&self, odds: u64) -> bool {
+    pub(crate) fn strike(&self, odds: u64) -> bool {
         let take = || self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
         labrt::rng().chance(1, odds) && take().is_ok()
     }
@@ -66,7 +66,7 @@ impl SimulatedEnv {
     }
 
     /// Returns the flag that is set when the worker works on a task.
-    pub fn worked(&self) -> Arc<AtomicBool> {
+    pub(crate) fn worked(&self) -> Arc<AtomicBool> {
         Arc::clone(&self.has_run_task)
     }
 }

@@ -13,11 +13,11 @@ use std::path::Path;
 
 use labrt::thread;
 use labrt::time::Duration;
-use tester::programs::Shared;
+use tester::unstable::Shared;
 
-use crate::concurrent_attempts::{StallPoint, StallSchedule};
+use crate::concurrent_attempts::{StallSchedule, StallTime};
 use crate::env::LONGEST;
-use crate::journal::{File, Step, Verb, What, Who};
+use crate::journal::{Actor, Event, File, FileOp, Step};
 use crate::plan::FileMode;
 use crate::process::{Machine, Program};
 
@@ -35,9 +35,9 @@ pub fn are_watched() -> bool {
 pub(crate) struct FileState {
     are_watched: bool,
     /// A worker, and the number of crash points up to its crash. Zero means that it has crashed.
-    crash_countdown: Shared<Option<(Who, usize)>>,
+    crash_countdown: Shared<Option<(Actor, usize)>>,
     /// The descriptors that may hold a lock, and their owners.
-    lock_owners: Shared<BTreeMap<i32, Who>>,
+    lock_owners: Shared<BTreeMap<i32, Actor>>,
     pub(crate) stall_schedule: Shared<StallSchedule>,
 }
 
@@ -52,7 +52,7 @@ impl FileState {
     }
 
     /// Schedules a worker's crash at one of its next crash points, which are numbered from 1.
-    pub(crate) fn crash_at(&self, worker: Who, point: usize) {
+    pub(crate) fn crash_at(&self, worker: Actor, point: usize) {
         self.crash_countdown.with(|slot| *slot = Some((worker, point)));
     }
 
@@ -68,7 +68,7 @@ pub struct Trap {
     /// The number of files that it may still create.
     pub files: usize,
     /// The worker, once it hangs.
-    pub worker: Option<Who>,
+    pub worker: Option<Actor>,
 }
 
 /// A file that is open for writing.
@@ -86,8 +86,8 @@ impl Machine {
             let name = format!("mr-out-{number}");
             if let Ok(metadata) = self.folder.join(&name).metadata() {
                 let file = File { name, inode: std::os::unix::fs::MetadataExt::ino(&metadata) };
-                let what = What::File(Verb::Reads(metadata.len()), file);
-                self.journal.with(|journal| journal.add(Who::Test, what));
+                let what = Event::File(FileOp::Reads(metadata.len()), file);
+                self.journal.with(|journal| journal.add(Actor::Test, what));
             }
         }
     }
@@ -103,8 +103,8 @@ impl Program {
         is_ours.then(|| name.display().to_string())
     }
 
-    fn record_file_op(&self, verb: Verb, file: File) {
-        self.note(What::File(verb, file));
+    fn record_file_op(&self, verb: FileOp, file: File) {
+        self.note(Event::File(verb, file));
     }
 
     /// Releases file locks, as the kernel does when a process exits. The descriptors stay open,
@@ -136,7 +136,7 @@ impl Program {
             self.crash_here(&when());
         }
         let mut time = Duration::from_micros(labrt::rng().below(200));
-        if self.who != Who::Coordinator && self.machine.faults.strike(50) {
+        if self.who != Actor::Coordinator && self.machine.faults.strike(50) {
             if labrt::rng().chance(1, 2) {
                 self.crash_here(&when());
             }
@@ -154,7 +154,7 @@ impl Program {
     }
 
     fn before_creating(&self, name: &str) {
-        self.stall_if_scheduled(StallPoint::BeforeOpen, name);
+        self.stall_if_scheduled(StallTime::BeforeOpen, name);
         let has_step = |matches: &dyn Fn(&Step) -> bool| {
             self.machine.journal.with(|journal| journal.steps.iter().any(matches))
         };
@@ -163,7 +163,7 @@ impl Program {
             self.machine.trap.with(|slot| *slot = Some(Trap { worker: Some(self.who), ..trap }));
             let when = format!("before it created {name}, until Reduce was called");
             self.note_fault(format!("was paused by the test {when}"));
-            while !has_step(&|step| matches!(step.what, What::Reduces(..))) {
+            while !has_step(&|step| matches!(step.what, Event::Reduces(..))) {
                 sleep(Duration::from_millis(50));
             }
         }
@@ -191,11 +191,11 @@ impl Program {
         if let Some(Written { file, writes }) = written {
             self.machine.journal.with(|journal| journal.next_write.insert(self.who, file.inode));
             if writes == 1 {
-                self.stall_if_scheduled(StallPoint::BeforeFirstWrite, &file.name);
+                self.stall_if_scheduled(StallTime::BeforeFirstWrite, &file.name);
             }
             self.fault_point(|| format!("while it wrote {}", file.name));
             self.machine.journal.with(|journal| journal.next_write.remove(&self.who));
-            self.record_file_op(Verb::Writes, file);
+            self.record_file_op(FileOp::Writes, file);
         }
     }
 
@@ -203,7 +203,7 @@ impl Program {
         let written = &self.machine.written;
         let first = written.with(|all| all.get(&descriptor).filter(|it| it.writes == 1).cloned());
         if let Some(Written { file, .. }) = first {
-            self.stall_if_scheduled(StallPoint::AfterFirstWrite, &file.name);
+            self.stall_if_scheduled(StallTime::AfterFirstWrite, &file.name);
         }
     }
 }

@@ -11,12 +11,12 @@ use labrt::channel::{self, Receiver, Sender};
 use labrt::sync::Mutex;
 use labrt::thread;
 use labrt::time::{Duration, Instant};
-use tester::programs::Shared;
+use tester::unstable::Shared;
 
 use crate::connection::{Call, Connection, CoordinatorLink, RecordingTransport, TaskReports};
 use crate::env::{Faults, SimulatedEnv};
 use crate::file_ops::FileState;
-use crate::journal::{self, Ending, Journal, What, Who};
+use crate::journal::{self, Actor, Ending, Event, Journal};
 use crate::plan::{FileMode, Plan, Site};
 use crate::process::{Machine, Program};
 use crate::recording_app::RecordingApp;
@@ -108,7 +108,7 @@ impl<'a> Job<'a> {
             stalls: Shared::default(),
             next_job: Shared::default(),
         });
-        let (coordinator, process) = Program::new(&machine, Who::Coordinator);
+        let (coordinator, process) = Program::new(&machine, Actor::Coordinator);
         process.host(site.number);
         let (poll_done, asked) = channel::bounded(1);
         let job = Job {
@@ -125,11 +125,11 @@ impl<'a> Job<'a> {
             failure: Arc::default(),
             plan,
         };
-        tester::programs::enter(&job.machine.folder);
+        tester::unstable::programs::enter(&job.machine.folder);
         job.prepare_report();
         let machine = Arc::downgrade(&job.machine);
-        site.test
-            .describe_server(site.number, move || machine.upgrade()?.coordinator.get()?.describe());
+        let describe = move || machine.upgrade()?.coordinator.get()?.describe();
+        site.test.state().servers.describe(site.number, describe);
         job.start_coordinator(asked);
         job
     }
@@ -139,7 +139,7 @@ impl<'a> Job<'a> {
         let machine = Arc::clone(&self.machine);
         let failure = Arc::clone(&self.failure);
         let test = self.site.test.clone();
-        self.site.test.tell_by(move || {
+        self.site.test.report().customize(move || {
             machine.journal.with(|journal| report::build(&test, journal, &failure.get(), &machine))
         });
     }
@@ -171,7 +171,7 @@ impl<'a> Job<'a> {
     /// Delivers calls from an earlier job's workers, one at a time.
     pub fn receive(&self, calls: Vec<Call>) {
         let Some(coordinator) = self.wait_for_coordinator() else { return };
-        let link = self.connect_caller(Who::EarlierJob, coordinator.connect().0);
+        let link = self.connect_caller(Actor::EarlierJob, coordinator.connect().0);
         thread::go("earlier job", move || {
             for call in calls {
                 thread::sleep(Duration::from_millis(labrt::rng().below(1000)));
@@ -181,7 +181,7 @@ impl<'a> Job<'a> {
     }
 
     /// Registers the coordinator's service for one caller, and connects to it.
-    fn connect_caller(&self, caller: Who, service: Service) -> CoordinatorLink {
+    fn connect_caller(&self, caller: Actor, service: Service) -> CoordinatorLink {
         let name = match self.site.number {
             0 => format!("coordinator for {caller}"),
             number => format!("coordinator {number} for {caller}"),
@@ -238,7 +238,7 @@ impl<'a> Job<'a> {
 
     /// Simulates the `mrworker` binary.
     fn start_worker(&mut self, coordinator: &Arc<dyn Coordinator>) -> WorkerSlot {
-        let who = Who::Worker(self.workers.len() + 1);
+        let who = Actor::Worker(self.workers.len() + 1);
         let (worker, process) = Program::new(&self.machine, who);
         self.workers.push(Arc::clone(&worker));
         self.machine.journal.with(|journal| journal.workers += 1);
@@ -291,8 +291,8 @@ impl<'a> Job<'a> {
 
 fn poll_done(program: &Program, coordinator: &dyn Coordinator) -> bool {
     program.machine.record_state();
-    program.note(What::Done(None));
+    program.note(Event::Done(None));
     let is_done = coordinator.done();
-    program.note(What::Done(Some(is_done)));
+    program.note(Event::Done(Some(is_done)));
     is_done
 }

@@ -10,8 +10,7 @@ pub(crate) const LATE_CALL_SECS: f64 = 0.1;
 
 /// The actor that performs a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[doc(alias = "Actor")]
-pub enum Who {
+pub enum Actor {
     /// The coordinator.
     Coordinator,
     /// Workers are numbered from 1.
@@ -22,20 +21,20 @@ pub enum Who {
     Test,
 }
 
-impl Who {
+impl Actor {
     /// Returns a worker's number, or 0 for other actors.
     pub fn number(self) -> usize {
-        if let Who::Worker(number) = self { number } else { 0 }
+        if let Actor::Worker(number) = self { number } else { 0 }
     }
 }
 
-impl fmt::Display for Who {
+impl fmt::Display for Actor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Who::Coordinator => f.write_str("the coordinator"),
-            Who::Worker(number) => write!(f, "worker {number}"),
-            Who::EarlierJob => f.write_str("a worker of the earlier job"),
-            Who::Test => f.write_str("the test"),
+            Actor::Coordinator => f.write_str("the coordinator"),
+            Actor::Worker(number) => write!(f, "worker {number}"),
+            Actor::EarlierJob => f.write_str("a worker of the earlier job"),
+            Actor::Test => f.write_str("the test"),
         }
     }
 }
@@ -43,9 +42,11 @@ impl fmt::Display for Who {
 /// The exit status of a simulated process.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Ending {
+    /// The main function has returned.
     Returned,
     /// The exit status (`None` for `abort`) and the call site.
     Exited(Option<i32>, String),
+    /// A thread has panicked.
     Panicked,
     /// The test crashed the process. The text says when.
     Crashed(String),
@@ -53,7 +54,7 @@ pub enum Ending {
 
 impl Ending {
     /// Returns whether the process aborted or exited with a nonzero status.
-    pub fn is_failure(&self) -> bool {
+    pub(crate) fn is_failure(&self) -> bool {
         matches!(self, Ending::Exited(status, _) if *status != Some(0))
     }
 }
@@ -73,12 +74,12 @@ impl fmt::Display for Ending {
 /// A file operation.
 #[derive(Clone, Debug, PartialEq)]
 #[allow(dead_code, reason = "not all platforms can watch files")]
-#[doc(alias = "FileOp")]
-pub enum Verb {
+pub enum FileOp {
     /// Creates or truncates a file.
     Creates,
     /// Opens a file for writing, and keeps its contents.
     Extends,
+    /// Writes to an open file.
     Writes,
     /// Closes a file that it has opened for writing.
     Closes,
@@ -88,20 +89,21 @@ pub enum Verb {
     Misses,
     /// Renames the file with this name.
     Renames(String),
+    /// Removes a file.
     Removes,
 }
 
-impl fmt::Display for Verb {
+impl fmt::Display for FileOp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Verb::Creates => f.write_str("created"),
-            Verb::Extends => f.write_str("added to"),
-            Verb::Writes => f.write_str("wrote"),
-            Verb::Closes => f.write_str("closed"),
-            Verb::Reads(_) => f.write_str("read"),
-            Verb::Misses => f.write_str("did not find"),
-            Verb::Renames(old) => write!(f, "renamed {old} to"),
-            Verb::Removes => f.write_str("removed"),
+            FileOp::Creates => f.write_str("created"),
+            FileOp::Extends => f.write_str("added to"),
+            FileOp::Writes => f.write_str("wrote"),
+            FileOp::Closes => f.write_str("closed"),
+            FileOp::Reads(_) => f.write_str("read"),
+            FileOp::Misses => f.write_str("did not find"),
+            FileOp::Renames(old) => write!(f, "renamed {old} to"),
+            FileOp::Removes => f.write_str("removed"),
         }
     }
 }
@@ -109,33 +111,39 @@ impl fmt::Display for Verb {
 /// A file under its present name. The inode identifies it after a rename.
 #[derive(Clone, Debug)]
 pub struct File {
+    /// The name, without the folder.
     pub name: String,
+    /// The number that the file system gives it.
     pub inode: u64,
 }
 
 /// A call that has reached the coordinator.
 pub struct Call {
+    /// The name of the RPC.
     pub method: String,
     /// The argument and the reply are JSON.
     pub argument: String,
     /// When the worker made the call. All copies of a call have the same time.
     pub sent: f64,
+    /// The time and the value of the reply.
     pub reply: Option<(f64, String)>,
     /// The steps with the coordinator's states before and after the call, if both were readable.
     pub states: Option<(usize, usize)>,
 }
 
 /// An event in a job.
-#[doc(alias = "Event")]
-pub enum What {
+pub enum Event {
     /// Calls Map with this name and this number of bytes.
     Maps(String, usize),
     /// Map returns for this name, and has emitted these pairs.
     Mapped(String, Vec<(String, String)>),
     /// Calls Reduce with this key and these values.
     Reduces(String, Vec<String>),
+    /// Reduce returns for this key.
     Reduced(String),
-    File(Verb, File),
+    /// Uses a file.
+    File(FileOp, File),
+    /// Calls the coordinator.
     Call(Call),
     /// A call of this method returns `None`.
     Unanswered(String),
@@ -143,43 +151,50 @@ pub enum What {
     Done(Option<bool>),
     /// The coordinator's state has changed to this.
     State(String),
+    /// Prints this line.
     Prints(String),
     /// The test injects a fault that does not end the process.
     Fault(String),
     /// The test stalls a thread for up to this many seconds. The text says where.
     Stalls(f64, String),
+    /// The process ends.
     Ends(Ending),
 }
 
 /// Formats the whole event, to follow the name of its actor.
-impl fmt::Display for What {
+impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            What::Maps(file, bytes) => write!(f, "called Map for {file} ({bytes} bytes)"),
-            What::Mapped(file, pairs) => write!(f, "finished Map for {file}: {pairs:?}"),
-            What::Reduces(key, values) => write!(f, "called Reduce for {key:?} with {values:?}"),
-            What::Reduced(key) => write!(f, "finished Reduce for {key:?}"),
-            What::File(Verb::Reads(bytes), file) => write!(f, "read {} ({bytes} bytes)", file.name),
-            What::File(verb, file) => write!(f, "{verb} {}", file.name),
-            What::Call(call) => write!(f, "called {}({})", call.method, call.argument),
-            What::Unanswered(method) => write!(f, "got None from {method}"),
-            What::Done(None) => f.write_str("called `done`"),
-            What::Done(Some(answer)) => write!(f, "got {answer} from `done`"),
-            What::State(text) | What::Fault(text) => f.write_str(text),
-            What::Prints(line) => write!(f, "printed {line}"),
-            What::Stalls(time, site) => {
+            Event::Maps(file, bytes) => write!(f, "called Map for {file} ({bytes} bytes)"),
+            Event::Mapped(file, pairs) => write!(f, "finished Map for {file}: {pairs:?}"),
+            Event::Reduces(key, values) => write!(f, "called Reduce for {key:?} with {values:?}"),
+            Event::Reduced(key) => write!(f, "finished Reduce for {key:?}"),
+            Event::File(FileOp::Reads(bytes), file) => {
+                write!(f, "read {} ({bytes} bytes)", file.name)
+            }
+            Event::File(verb, file) => write!(f, "{verb} {}", file.name),
+            Event::Call(call) => write!(f, "called {}({})", call.method, call.argument),
+            Event::Unanswered(method) => write!(f, "got None from {method}"),
+            Event::Done(None) => f.write_str("called `done`"),
+            Event::Done(Some(answer)) => write!(f, "got {answer} from `done`"),
+            Event::State(text) | Event::Fault(text) => f.write_str(text),
+            Event::Prints(line) => write!(f, "printed {line}"),
+            Event::Stalls(time, site) => {
                 write!(f, "had one thread stalled for at most {time:.3} s, {site}")
             }
-            What::Ends(ending) => ending.fmt(f),
+            Event::Ends(ending) => ending.fmt(f),
         }
     }
 }
 
+/// An event, with its time and its actor.
 pub struct Step {
     /// In seconds on the run's clock.
     pub at: f64,
-    pub who: Who,
-    pub what: What,
+    /// The process that made the step.
+    pub who: Actor,
+    /// What it did.
+    pub what: Event,
     /// Only reports and recorded traces resolve its source locations.
     pub(crate) backtrace: Option<Backtrace>,
 }
@@ -191,39 +206,42 @@ impl Step {
     }
 
     /// Returns the call site in parentheses, to follow the name of the actor.
-    pub fn in_line(&self) -> String {
+    pub(crate) fn in_line(&self) -> String {
         self.line().map(|line| format!(" ({line})")).unwrap_or_default()
     }
 
     /// Returns the name of the file that the step creates, or the target of its rename.
     pub fn made(&self) -> Option<&str> {
         let (verb, file) = self.file()?;
-        matches!(verb, Verb::Creates | Verb::Renames(_)).then_some(&file.name)
+        matches!(verb, FileOp::Creates | FileOp::Renames(_)).then_some(&file.name)
     }
 
     /// Returns the name of the file that the step makes, changes or removes.
     pub fn changed(&self) -> Option<&str> {
         let (verb, file) = self.file()?;
-        (!matches!(verb, Verb::Reads(_) | Verb::Misses | Verb::Closes)).then_some(&file.name)
+        (!matches!(verb, FileOp::Reads(_) | FileOp::Misses | FileOp::Closes)).then_some(&file.name)
     }
 
-    pub fn file(&self) -> Option<(&Verb, &File)> {
+    /// Returns the file operation, if the step is one.
+    pub fn file(&self) -> Option<(&FileOp, &File)> {
         match &self.what {
-            What::File(verb, file) => Some((verb, file)),
+            Event::File(verb, file) => Some((verb, file)),
             _ => None,
         }
     }
 
+    /// Returns the coordinator's new state, if the step is a change of it.
     pub fn state(&self) -> Option<&str> {
         match &self.what {
-            What::State(state) => Some(state),
+            Event::State(state) => Some(state),
             _ => None,
         }
     }
 
+    /// Returns the call, if the step is one.
     pub fn call(&self) -> Option<&Call> {
         match &self.what {
-            What::Call(call) => Some(call),
+            Event::Call(call) => Some(call),
             _ => None,
         }
     }
@@ -234,12 +252,15 @@ impl Step {
 pub struct Journal {
     /// The name and the length of each input.
     pub inputs: Vec<(String, usize)>,
+    /// The number of reduce tasks.
     pub reduces: usize,
+    /// When the job began, in seconds on the run's clock.
     pub begin: f64,
     /// The number of workers that have started.
     pub workers: usize,
     /// Whether a worker has asked for the combiner, which changes the values that Reduce gets.
     pub has_combined: bool,
+    /// The steps, from the first.
     pub steps: Vec<Step>,
     /// The step with the latest state of the coordinator.
     pub state: Option<usize>,
@@ -250,11 +271,11 @@ pub struct Journal {
     /// The lines of the outputs at the latest check.
     pub(crate) lines: Option<Vec<String>>,
     /// The folder that each process has last opened as a file, and the number of steps until then.
-    pub(crate) opened_folders: BTreeMap<Who, (String, usize)>,
+    pub(crate) opened_folders: BTreeMap<Actor, (String, usize)>,
     /// The inode that each process is about to write. After a crash, the entry stays.
-    pub(crate) next_write: BTreeMap<Who, u64>,
+    pub(crate) next_write: BTreeMap<Actor, u64>,
     /// The files that the test's application has written, each with the worker that ran it.
-    pub(crate) app_files: BTreeMap<String, Who>,
+    pub(crate) app_files: BTreeMap<String, Actor>,
     /// The step at which the test has found a file that was rewritten in place, and its name.
     pub(crate) detected_rewrite: Option<(usize, String)>,
     /// The call whose handler has panicked. Only a replay knows it.
@@ -268,20 +289,20 @@ pub(crate) fn now() -> f64 {
 
 impl Journal {
     /// Adds a step of the calling thread, also to the trace of a recorded run. Returns its index.
-    pub fn add(&mut self, who: Who, what: What) -> usize {
+    pub fn add(&mut self, who: Actor, what: Event) -> usize {
         // Backtraces are slow, so skip steps that are frequent or that reports never cite.
         let has_line = match &what {
-            What::File(verb, _) => *verb != Verb::Closes && who != Who::Test,
-            What::Maps(..) => true,
-            What::Reduces(..) => {
-                !matches!(self.steps.last(), Some(Step { what: What::Reduced(_), .. }))
+            Event::File(verb, _) => *verb != FileOp::Closes && who != Actor::Test,
+            Event::Maps(..) => true,
+            Event::Reduces(..) => {
+                !matches!(self.steps.last(), Some(Step { what: Event::Reduced(_), .. }))
             }
             _ => false,
         };
         let backtrace = has_line.then(|| labrt::outside(Backtrace::force_capture));
         let step = Step { at: now(), who, what, backtrace };
         // The network, the tester and the simulator record these themselves.
-        if !matches!(step.what, What::Call(_) | What::State(_) | What::Stalls(..)) {
+        if !matches!(step.what, Event::Call(_) | Event::State(_) | Event::Stalls(..)) {
             tester::note_action(|| {
                 format!("{who} {}{}", step.what, labrt::outside(|| step.in_line()))
             });
@@ -298,21 +319,21 @@ impl Journal {
     }
 
     /// Returns the step at which a process ended.
-    pub fn end_of(&self, who: Who) -> Option<(usize, &Ending)> {
+    pub(crate) fn end_of(&self, who: Actor) -> Option<(usize, &Ending)> {
         self.steps.iter().enumerate().find_map(|(index, step)| match &step.what {
-            What::Ends(ending) if step.who == who => Some((index, ending)),
+            Event::Ends(ending) if step.who == who => Some((index, ending)),
             _ => None,
         })
     }
 
     /// Returns the step at which `done` has returned true.
     pub fn done(&self) -> Option<usize> {
-        self.steps.iter().rposition(|step| matches!(step.what, What::Done(Some(true))))
+        self.steps.iter().rposition(|step| matches!(step.what, Event::Done(Some(true))))
     }
 
     /// Returns the first step at which a process panicked.
     pub fn panic(&self) -> Option<usize> {
-        self.next(0, |step| matches!(step.what, What::Ends(Ending::Panicked)))
+        self.next(0, |step| matches!(step.what, Event::Ends(Ending::Panicked)))
     }
 
     /// Returns the coordinator's states before and after the call at a step, if they differ and
@@ -332,7 +353,7 @@ impl Journal {
     }
 
     /// Returns the coordinator's states before and after a step, if no call has made this change.
-    pub fn own_change(&self, index: usize) -> Option<(&str, &str)> {
+    pub(crate) fn own_change(&self, index: usize) -> Option<(&str, &str)> {
         let after = self.steps[index].state()?;
         let before = self.last(index, |step| step.state().is_some())?;
         let is_in_call = |step: &Step| {

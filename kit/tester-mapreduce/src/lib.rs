@@ -1,6 +1,8 @@
 //! Runs a MapReduce job in the simulator: a coordinator, and workers that crash, stall and lose
 //! messages. They use real files in a temporary folder.
 //!
+//! This crate is internal to the kit, and may change in any release.
+//!
 //! Tests use this crate through the lab's adapter, `mapreduce/tests/mapreduce/simulated_job.rs`.
 //!
 //! labstd redirects `process::exit`, `process::id` and printing to the simulated process. This
@@ -21,43 +23,33 @@
 //! | `tasks`, `diagnosis`, `rule`, `report` | after a failure: the attempts, the first broken rule, and the text |
 
 mod checks;
-#[doc(hidden)]
 pub mod concurrent_attempts;
 mod connection;
 mod diagnosis;
-#[doc(hidden)]
 pub mod earlier_job;
-#[doc(hidden)]
 pub mod env;
 mod file_ops;
 mod job;
-#[doc(hidden)]
 pub mod journal;
-#[doc(hidden)]
 pub mod outputs;
 mod plan;
 mod process;
-#[doc(hidden)]
 pub mod publishing;
-#[doc(hidden)]
 pub mod races;
 mod recording_app;
-#[doc(hidden)]
 pub mod reference;
 mod report;
-#[doc(hidden)]
 pub mod rule;
 mod short_job;
 mod solution;
 mod tasks;
 
-#[doc(hidden)]
 pub use {
     checks::{Check, WITH_FAULTS},
     connection::Call,
     file_ops::{ARE_WATCHED, Trap, Written, are_watched},
     job::Job,
-    journal::Who,
+    journal::Actor,
     plan::{Plan, Site},
     process::{Machine, Program},
     solution::{Coordinator, OnClose, Solution},

@@ -19,6 +19,7 @@ pub struct Outputs {
 }
 
 impl Outputs {
+    /// Reads the outputs of a job with `count` reduce tasks.
     pub fn read(folder: &Path, count: usize) -> Self {
         let expected = Vec::from_iter((0..count).map(|number| format!("mr-out-{number}")));
         let names = names(folder);
@@ -95,7 +96,7 @@ pub(crate) fn counted(count: usize, noun: &str) -> String {
 }
 
 /// Returns the sorted lines of the `count` outputs in a folder, or the error of [`Outputs`].
-pub fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, String> {
+pub(crate) fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, String> {
     Outputs::read(folder, count).lines
 }
 

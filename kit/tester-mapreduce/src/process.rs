@@ -6,15 +6,15 @@ use std::panic::Location;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use labrt::stall::Stop;
+use labrt::stall::StallPoint;
 use labrt::thread::{self, Process};
 use labrt::time::Duration;
-use tester::programs::Shared;
+use tester::unstable::Shared;
 
 use crate::Coordinator;
 use crate::env::Faults;
 use crate::file_ops::{FileState, Trap, Written};
-use crate::journal::{Ending, Journal, Verb, What, Who};
+use crate::journal::{Actor, Ending, Event, FileOp, Journal};
 use crate::outputs::Outputs;
 use crate::plan::FileMode;
 use crate::publishing::MarkedFiles;
@@ -64,7 +64,7 @@ impl Machine {
         let state = labrt::sync::peek_at(labrt::time::peek(), read).ok()???;
         self.journal.with(|journal| {
             if journal.state.and_then(|step| journal.steps[step].state()) != Some(&state) {
-                journal.state = Some(journal.add(Who::Coordinator, What::State(state)));
+                journal.state = Some(journal.add(Actor::Coordinator, Event::State(state)));
             }
             journal.state
         })
@@ -85,7 +85,7 @@ impl Machine {
 #[doc(alias = "Process")]
 pub struct Program {
     /// The identity of the process.
-    pub who: Who,
+    pub who: Actor,
     /// The state that it shares with the other processes.
     pub machine: Arc<Machine>,
     /// `None` once the process has ended.
@@ -96,7 +96,7 @@ pub struct Program {
 
 impl Program {
     /// Creates a process without threads. Also returns the handle for running threads in it.
-    pub fn new(machine: &Arc<Machine>, who: Who) -> (Arc<Self>, Process) {
+    pub fn new(machine: &Arc<Machine>, who: Actor) -> (Arc<Self>, Process) {
         let machine = Arc::clone(machine);
         let program =
             Arc::new(Program { who, machine, process: Shared::new(None), exit: Shared::new(None) });
@@ -112,13 +112,15 @@ impl Program {
 
     /// Adds a step to the journal, unless the process has ended. Once the next job runs in the
     /// folder, a change of a file goes to that job's journal.
-    pub fn note(&self, what: What) {
+    pub fn note(&self, what: Event) {
         if self.has_ended() {
             return;
         }
         let (machine, who) = match (&what, self.machine.next_job.get()) {
-            (What::File(verb, _), Some(next)) if !matches!(verb, Verb::Reads(_) | Verb::Misses) => {
-                (next, Who::EarlierJob)
+            (Event::File(verb, _), Some(next))
+                if !matches!(verb, FileOp::Reads(_) | FileOp::Misses) =>
+            {
+                (next, Actor::EarlierJob)
             }
             _ => (Arc::clone(&self.machine), self.who),
         };
@@ -126,8 +128,8 @@ impl Program {
     }
 
     /// Records a fault that the test injects.
-    pub fn note_fault(&self, text: String) {
-        self.note(What::Fault(text));
+    pub(crate) fn note_fault(&self, text: String) {
+        self.note(Event::Fault(text));
     }
 
     /// Returns whether the process has ended.
@@ -142,11 +144,11 @@ impl Program {
 
     /// Ends the process. Its threads stop when they block, so a caller among them must block next.
     pub fn end(&self, ending: Ending) {
-        self.note(What::Ends(ending.clone()));
+        self.note(Event::Ends(ending.clone()));
         if let Some(process) = self.process.with(Option::take) {
             let outputs = self.machine.outputs();
             self.exit.with(|exit| *exit = Some((ending, outputs)));
-            self.machine.is_coordinator_gone.with(|it| *it |= self.who == Who::Coordinator);
+            self.machine.is_coordinator_gone.with(|it| *it |= self.who == Actor::Coordinator);
             self.release_file_locks();
             process.kill();
         }
@@ -194,13 +196,13 @@ pub(crate) fn is_under_test(file: &str) -> bool {
 }
 
 impl thread::Program for Program {
-    fn stalls(&self, stop: &Stop, time: Duration) {
+    fn stalls(&self, stop: &StallPoint, time: Duration) {
         let file = printing::with_slashes(stop.site.file());
         if is_under_test(&file) {
             let (when, verb) =
                 if stop.is_unlock { ("after", "released the lock of") } else { ("before", "ran") };
             let place = format!("just {when} that thread {verb} {file}:{}", stop.site.line());
-            self.note(What::Stalls(time.as_secs_f64(), place));
+            self.note(Event::Stalls(time.as_secs_f64(), place));
         }
     }
 
@@ -209,7 +211,7 @@ impl thread::Program for Program {
     }
 
     fn prints(&self, text: &str) {
-        let is_shown = tester::programs::wants_output();
+        let is_shown = tester::unstable::programs::wants_output();
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again, and a search shows only its matches.
             if is_shown && !labrt::replaying() && !labrt::beside::is_repeated() && !self.has_ended()
@@ -218,7 +220,7 @@ impl thread::Program for Program {
                 // This may be a child process, whose captured output is discarded.
                 printing::to_stderr(format!("{now:7.3} {}: {line}\n", self.who));
             }
-            self.note(What::Prints(line.to_owned()));
+            self.note(Event::Prints(line.to_owned()));
         }
     }
 
@@ -232,11 +234,11 @@ impl thread::Program for Program {
             return;
         }
         // After the job, a worker may find that the coordinator or its files are gone.
-        if self.who != Who::Coordinator && self.machine.is_job_over() {
+        if self.who != Actor::Coordinator && self.machine.is_job_over() {
             return self.end(Ending::Exited(Some(101), "a panic after the job".to_owned()));
         }
         self.machine.journal.with(Journal::note_panicked_call);
-        self.note(What::Ends(Ending::Panicked));
+        self.note(Event::Ends(Ending::Panicked));
         self.machine.outputs();
     }
 }

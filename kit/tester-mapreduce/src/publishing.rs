@@ -4,11 +4,11 @@ mod rewrite_detection;
 
 use labrt::thread;
 use labrt::time::Duration;
-use tester::programs::Shared;
+use tester::unstable::Shared;
 use tester::{CheckResult, Context};
 
 use crate::short_job::{AttemptHook, Phase, short_job};
-use crate::{Job, Program, Site, Solution, Who, are_watched};
+use crate::{Actor, Job, Program, Site, Solution, are_watched};
 pub(crate) use rewrite_detection::MarkedFiles;
 
 /// How long a late map attempt has the files to itself.
@@ -57,7 +57,7 @@ fn crash_at(site: &Site, solution: Solution, point: usize, is_late: bool) -> boo
     };
     let mut job = Job::start_with_file_faults(solution, site, folder.path(), plan);
     if !is_late {
-        job.machine.files.crash_at(Who::Worker(1), point);
+        job.machine.files.crash_at(Actor::Worker(1), point);
     }
     job.check();
     job.machine.files.has_crashed()

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use labrt::thread;
 use labrt::time::{self, Duration};
-use tester::programs::Shared;
+use tester::unstable::Shared;
 use tester::{Context, finding};
 
 use crate::short_job::{Phase, short_job};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrt::thread;
 use mrapps::{App, Combiner, Env, Sink, Values};
 
-use crate::journal::What;
+use crate::journal::Event;
 use crate::process::Program;
 
 pub(crate) struct RecordingApp {
@@ -39,21 +39,21 @@ impl App for RecordingApp {
 
     fn map(&self, env: &dyn Env, file: &str, contents: &str, sink: &mut dyn Sink) {
         self.stop_if_ended();
-        self.worker.note(What::Maps(file.to_owned(), contents.len()));
+        self.worker.note(Event::Maps(file.to_owned(), contents.len()));
         let mut pairs = Vec::new();
         self.app.map(env, file, contents, &mut pairs);
         for (key, value) in &pairs {
             sink.emit(key, value);
         }
-        self.worker.note(What::Mapped(file.to_owned(), pairs));
+        self.worker.note(Event::Mapped(file.to_owned(), pairs));
     }
 
     fn reduce(&self, env: &dyn Env, key: &str, values: Values<'_>) -> String {
         self.stop_if_ended();
         let values = Vec::from_iter(values.map(str::to_owned));
-        self.worker.note(What::Reduces(key.to_owned(), values.clone()));
+        self.worker.note(Event::Reduces(key.to_owned(), values.clone()));
         let result = self.app.reduce(env, key, Values::from(&values));
-        self.worker.note(What::Reduced(key.to_owned()));
+        self.worker.note(Event::Reduced(key.to_owned()));
         result
     }
 }

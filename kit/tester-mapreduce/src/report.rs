@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use printing::without_middle;
 use story::{message, plain, state_changes};
 use tester::Context;
-use tester::programs::Account;
+use tester::unstable::CustomReport;
 
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
-use crate::journal::{self, Call, Ending, Journal, LATE_CALL_SECS, Step, What, Who};
+use crate::journal::{self, Actor, Call, Ending, Event, Journal, LATE_CALL_SECS, Step};
 use crate::outputs::{counted, output_names};
 use crate::plan::FileMode;
 use crate::process::Machine;
@@ -46,7 +46,7 @@ pub(crate) struct Failure {
     /// The first lines in which two outputs differ.
     pub(crate) difference: String,
     /// Each blocked thread's process, and a line that says where it waits.
-    pub(crate) threads: Vec<(Who, String)>,
+    pub(crate) threads: Vec<(Actor, String)>,
     /// A line about the thread that holds the lock of the coordinator's state.
     pub(crate) lock_holder: Option<String>,
 }
@@ -57,16 +57,16 @@ pub(crate) fn build(
     journal: &Journal,
     failure: &Failure,
     machine: &Machine,
-) -> Account {
-    if let Some((_, Ending::Panicked)) = journal.end_of(Who::Coordinator) {
-        context.explain_in_replay();
+) -> CustomReport {
+    if let Some((_, Ending::Panicked)) = journal.end_of(Actor::Coordinator) {
+        context.report().explain_in_replay();
     }
     let tasks = Tasks::new(journal);
     let error = tasks.diagnose(failure.check.as_ref());
     let folder = machine.folder.to_string_lossy();
     let view = ReportView::new(&tasks, error.as_ref(), &folder);
     let needs_linux = machine.mode == FileMode::FileFaults && are_watched();
-    let mut report = Account { needs_linux, ..Account::default() };
+    let mut report = CustomReport { needs_linux, ..CustomReport::default() };
     let mut used = if failure.check.is_some() { view.rows([&failure.message]) } else { PANIC_ROWS };
     if let Some(error) = &error {
         if let Some(rule) = error.rule.filter(|_| error.hint.is_none()) {
@@ -98,7 +98,7 @@ pub(crate) fn build(
         report.lines.extend(text.lines().map(|line| view.short(line)));
     }
     let line = report.place.as_ref().and_then(|place| place.rsplit('/').next());
-    let worker = view.actors.iter().find(|who| matches!(who, Who::Worker(_)));
+    let worker = view.actors.iter().find(|who| matches!(who, Actor::Worker(_)));
     report.search = line.map(str::to_owned).or(worker.map(|worker| format!("\"{worker}\"")));
     report
 }
@@ -115,7 +115,7 @@ struct ReportView<'a> {
     /// The attempts of the diagnosed task.
     attempts: Vec<&'a Attempt<'a>>,
     /// Their workers, the process of the last step, and the caller of a call that matters.
-    actors: BTreeSet<Who>,
+    actors: BTreeSet<Actor>,
 }
 
 impl<'a> ReportView<'a> {
@@ -143,13 +143,13 @@ impl<'a> ReportView<'a> {
         let mut lines = Vec::from_iter(read);
         let mut end = Vec::new();
         let panicked = self.tasks.journal.panic().map(|step| self.tasks.steps[step].who);
-        if self.is_hang || is_unexplained && panicked.is_none_or(|who| who == Who::Coordinator) {
+        if self.is_hang || is_unexplained && panicked.is_none_or(|who| who == Actor::Coordinator) {
             end.extend(self.format_state(failure.lock_holder.is_some()));
         }
         end.extend(failure.lock_holder.clone().filter(|_| self.is_hang));
         let mut threads = failure.threads.clone();
         // The coordinator's other threads only wait for that lock.
-        threads.retain(|(who, _)| *who != Who::Coordinator || failure.lock_holder.is_none());
+        threads.retain(|(who, _)| *who != Actor::Coordinator || failure.lock_holder.is_none());
         end.extend(self.format_threads(&threads));
         end.extend(self.printed_lines());
         if !are_watched() {
@@ -189,15 +189,15 @@ impl<'a> ReportView<'a> {
     }
 
     /// Says where the threads of a job that does not end are blocked.
-    fn format_threads(&self, threads: &[(Who, String)]) -> Option<String> {
+    fn format_threads(&self, threads: &[(Actor, String)]) -> Option<String> {
         let is_pending = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
-        let done = self.steps.iter().rfind(|step| matches!(step.what, What::Done(_)));
+        let done = self.steps.iter().rfind(|step| matches!(step.what, Event::Done(_)));
         let is_blocked = self.steps.iter().any(is_pending)
-            || done.is_none_or(|step| matches!(step.what, What::Done(None)));
+            || done.is_none_or(|step| matches!(step.what, Event::Done(None)));
         // A worker that polls sleeps between its calls, which does not explain the hang. But if it
         // has several threads, one may poll while another is deadlocked.
-        let is_idle = |who: Who| match who {
-            Who::Coordinator => !is_blocked,
+        let is_idle = |who: Actor| match who {
+            Actor::Coordinator => !is_blocked,
             _ => self.is_polling(who) && threads.iter().filter(|it| it.0 == who).count() == 1,
         };
         let stuck = threads.iter().filter(|(who, _)| !is_idle(*who)).map(|(_, line)| line.as_str());
@@ -206,7 +206,7 @@ impl<'a> ReportView<'a> {
     }
 
     /// Returns whether a worker still calls the coordinator, apart from heartbeats.
-    fn is_polling(&self, who: Who) -> bool {
+    fn is_polling(&self, who: Actor) -> bool {
         let since = journal::now() - POLLING_SECS;
         let recent = self.steps.iter().filter(|step| step.who == who && step.at > since);
         let is_poll = |call: &&Call| call.reply.is_some() && !self.tasks.is_heartbeat(call);
@@ -226,7 +226,7 @@ impl<'a> ReportView<'a> {
         };
         let mut recent = Vec::new();
         for (index, stall) in self.steps.iter().enumerate().rev() {
-            let (Who::Coordinator, What::Stalls(time, _)) = (stall.who, &stall.what) else {
+            let (Actor::Coordinator, Event::Stalls(time, _)) = (stall.who, &stall.what) else {
                 continue;
             };
             let until = stall.at + time;
@@ -252,8 +252,8 @@ impl<'a> ReportView<'a> {
         let Tasks { attempts, steps, .. } = self.tasks;
         let mut reports = attempts.iter().filter_map(|it| steps[it.report?].call());
         match &steps[index].what {
-            What::Call(call) => reports.any(|it| it.sent == call.sent && it.method == call.method),
-            what => matches!(what, What::Done(Some(true))),
+            Event::Call(call) => reports.any(|it| it.sent == call.sent && it.method == call.method),
+            what => matches!(what, Event::Done(Some(true))),
         }
     }
 
@@ -286,7 +286,7 @@ impl<'a> ReportView<'a> {
     fn format_steps(&self, room: usize) -> Vec<String> {
         let error = self.error;
         let end = self.steps.len();
-        let last_call = |who: Who, end: usize| {
+        let last_call = |who: Actor, end: usize| {
             let is_own = |call: &Call| !self.tasks.is_heartbeat(call) || self.is_hang;
             self.tasks.journal.last(end, |step| step.who == who && step.call().is_some_and(is_own))
         };
@@ -297,17 +297,17 @@ impl<'a> ReportView<'a> {
         let mut faults = Vec::new();
         for (index, step) in self.steps.iter().enumerate().rev() {
             match &step.what {
-                What::Call(call) if self.tasks.is_heartbeat(call) && !self.is_hang => {}
+                Event::Call(call) if self.tasks.is_heartbeat(call) && !self.is_hang => {}
                 // A later request may not even have reached its handler.
-                What::Call(call)
+                Event::Call(call)
                     if call.reply.is_none() && panicked.is_some_and(|it| it <= index) => {}
-                What::Call(_) | What::State(_)
+                Event::Call(_) | Event::State(_)
                     if changing.len() < 3 && self.state_diff(index).is_some() =>
                 {
                     changing.push(index);
                 }
-                What::Call(call) if answers.insert(reply_key(call)) => latest.push(index),
-                What::Fault(_) | What::Unanswered(_) | What::Ends(Ending::Crashed(_)) => {
+                Event::Call(call) if answers.insert(reply_key(call)) => latest.push(index),
+                Event::Fault(_) | Event::Unanswered(_) | Event::Ends(Ending::Crashed(_)) => {
                     faults.push(index);
                 }
                 _ => {}
@@ -354,7 +354,7 @@ impl<'a> ReportView<'a> {
             }
         }
         // If an earlier job has changed a file, this job's calls explain nothing.
-        if blamed.is_some_and(|step| self.tasks.steps[step].who == Who::EarlierJob) {
+        if blamed.is_some_and(|step| self.tasks.steps[step].who == Actor::EarlierJob) {
             return Vec::new();
         }
         with_title("some calls and faults:", shown.into_values().collect())
@@ -374,8 +374,8 @@ impl<'a> ReportView<'a> {
     fn step_text(&self, index: usize) -> String {
         let Step { at, who, what, .. } = &self.steps[index];
         let text = match what {
-            What::Call(call) => self.format_call(index, call),
-            What::State(_) => {
+            Event::Call(call) => self.format_call(index, call),
+            Event::State(_) => {
                 format!(
                     "has changed by now, probably outside its handlers: {}",
                     self.state_diff(index).unwrap_or_default()
@@ -424,7 +424,7 @@ impl<'a> ReportView<'a> {
             let value = without_middle(&story::one_of_each_kind(value), FIELD_CHARS);
             fields.push(format!("{}={value}", without_lock(&path)));
         }
-        let remark = match self.tasks.journal.end_of(Who::Coordinator) {
+        let remark = match self.tasks.journal.end_of(Actor::Coordinator) {
             Some((_, Ending::Panicked)) => ", before its panic",
             _ if is_locked => " (locked now, so it may have changed)",
             _ => "",
@@ -434,15 +434,15 @@ impl<'a> ReportView<'a> {
 
     /// Formats the last lines that the coordinator and the workers have printed.
     fn printed_lines(&self) -> Vec<String> {
-        let mut of_workers = self.last_prints(|who| who != Who::Coordinator);
+        let mut of_workers = self.last_prints(|who| who != Actor::Coordinator);
         // In a hang, any worker may have printed why it cannot run its task.
         let of_actors =
-            self.last_prints(|who| who != Who::Coordinator && self.actors.contains(&who));
+            self.last_prints(|who| who != Actor::Coordinator && self.actors.contains(&who));
         if !self.is_hang && !of_actors.is_empty() {
             of_workers = of_actors;
         }
         // A coordinator that prints each call must not displace a worker's error message.
-        let mut shown = self.last_prints(|who| who == Who::Coordinator);
+        let mut shown = self.last_prints(|who| who == Actor::Coordinator);
         shown.truncate(SHOWN_LINES - of_workers.len().min(SHOWN_LINES / 2));
         shown.extend(of_workers);
         shown.truncate(SHOWN_LINES);
@@ -458,14 +458,14 @@ impl<'a> ReportView<'a> {
     /// Returns the distinct lines that some processes have printed, each with its step, the latest
     /// first. The list ends at the error, but it also has the lines that the failing process prints
     /// directly afterwards, such as "no such file".
-    fn last_prints(&self, is_wanted: impl Fn(Who) -> bool) -> Vec<(usize, &'a str)> {
+    fn last_prints(&self, is_wanted: impl Fn(Actor) -> bool) -> Vec<(usize, &'a str)> {
         let last_actor = self.steps.last().map(|step| step.who);
         let mut prints = Vec::new();
         for (index, step) in self.tasks.steps.iter().enumerate() {
             let is_later = index >= self.steps.len();
             match &step.what {
                 _ if is_later && Some(step.who) != last_actor => {}
-                What::Prints(line) if is_wanted(step.who) => prints.push((index, line.as_str())),
+                Event::Prints(line) if is_wanted(step.who) => prints.push((index, line.as_str())),
                 _ if is_later => break,
                 _ => {}
             }
@@ -481,9 +481,9 @@ impl<'a> ReportView<'a> {
         let mut done = "no call".to_owned();
         for step in *steps {
             done = match step.what {
-                What::Done(None) => format!("its call at {:.3} has not returned", step.at),
-                What::Done(Some(true)) => format!("true at {:.3}", step.at),
-                What::Done(Some(false)) => {
+                Event::Done(None) => format!("its call at {:.3} has not returned", step.at),
+                Event::Done(Some(true)) => format!("true at {:.3}", step.at),
+                Event::Done(Some(false)) => {
                     not_done += 1;
                     format!("false {}", counted(not_done, "time"))
                 }

@@ -1,34 +1,35 @@
 //! Identifies the sentences of the handbook's MapReduce rules that a failure report can quote.
 
+#![expect(missing_docs, reason = "the handbook has the sentence of each constant")]
+
 use std::fmt;
 
 /// The number of a rule, and the index of one of its sentences.
 #[derive(Clone, Copy, PartialEq)]
 pub struct Rule(u32, pub(crate) usize);
 
-pub const PARTITION: Rule = Rule(1, 0);
-pub const MAPS_FIRST: Rule = Rule(2, 0);
+pub(crate) const PARTITION: Rule = Rule(1, 0);
+pub(crate) const MAPS_FIRST: Rule = Rule(2, 0);
 pub const NO_EARLY_EXIT: Rule = Rule(3, 1);
-pub const REASSIGN: Rule = Rule(4, 0);
-pub const TEN_SECONDS: Rule = Rule(4, 1);
-pub const ONE_ATTEMPT: Rule = Rule(5, 1);
-pub const KEEP_FILES: Rule = Rule(5, 2);
-pub const ATOMIC_FILES: Rule = Rule(6, 0);
+pub(crate) const REASSIGN: Rule = Rule(4, 0);
+pub(crate) const TEN_SECONDS: Rule = Rule(4, 1);
+pub(crate) const ONE_ATTEMPT: Rule = Rule(5, 1);
+pub(crate) const KEEP_FILES: Rule = Rule(5, 2);
+pub(crate) const ATOMIC_FILES: Rule = Rule(6, 0);
 pub const ALL_OUTPUTS: Rule = Rule(7, 0);
 pub const NO_STRAY_FILE: Rule = Rule(8, 0);
-pub const EXIT_STATUS: Rule = Rule(8, 1);
-pub const EARLIER_JOB: Rule = Rule(9, 1);
-pub const ANY_STRINGS: Rule = Rule(10, 1);
+pub(crate) const EXIT_STATUS: Rule = Rule(8, 1);
+pub(crate) const EARLIER_JOB: Rule = Rule(9, 1);
+pub(crate) const ANY_STRINGS: Rule = Rule(10, 1);
 pub const COMPLETE_AT_DONE: Rule = Rule(11, 0);
-pub const FINAL_OUTPUTS: Rule = Rule(11, 1);
+pub(crate) const FINAL_OUTPUTS: Rule = Rule(11, 1);
 pub const JOB_ENDS: Rule = Rule(12, 0);
-pub const WORKER_ENDS: Rule = Rule(12, 2);
+pub(crate) const WORKER_ENDS: Rule = Rule(12, 2);
 
 impl Rule {
     /// Returns a hint that this rule may be broken.
-    #[doc(hidden)]
     pub fn hint(self) -> String {
-        tester::programs::suspected_sentence(&self.name(), self.1)
+        tester::unstable::programs::suspected_sentence(&self.name(), self.1)
     }
 
     pub(crate) fn name(self) -> String {
@@ -39,7 +40,7 @@ impl Rule {
 /// Writes that the rule is broken, and quotes the sentence.
 impl fmt::Display for Rule {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&tester::programs::broken_sentence(&self.name(), self.1))
+        f.write_str(&tester::unstable::programs::broken_sentence(&self.name(), self.1))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::file_ops::are_watched;
-use crate::journal::{Call, Journal, Step, What, Who};
+use crate::journal::{Actor, Call, Event, Journal, Step};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Task {
@@ -15,7 +15,7 @@ pub(crate) enum Task {
 /// One worker's execution of a task. `start` and `report` are indices of journal steps.
 pub(crate) struct Attempt<'a> {
     pub(crate) task: Task,
-    pub(crate) worker: Who,
+    pub(crate) worker: Actor,
     /// The first call of Map or Reduce.
     pub(crate) start: usize,
     /// When Map or Reduce last returned; `None` while a call is in progress.
@@ -30,7 +30,7 @@ pub(crate) struct Attempt<'a> {
 }
 
 impl Attempt<'_> {
-    fn new(task: Task, worker: Who, start: usize) -> Self {
+    fn new(task: Task, worker: Actor, start: usize) -> Self {
         Attempt {
             task,
             worker,
@@ -72,7 +72,7 @@ impl<'a> Tasks<'a> {
         let mut pairs_of_inputs = BTreeMap::new();
         for (index, step) in journal.steps.iter().enumerate() {
             tasks.add_step(index, step);
-            if let What::Mapped(file, pairs) = &step.what {
+            if let Event::Mapped(file, pairs) = &step.what {
                 let first = *pairs_of_inputs.entry(tasks.input_index(file)).or_insert(pairs);
                 tasks.are_values_known &= first == pairs;
             }
@@ -85,8 +85,8 @@ impl<'a> Tasks<'a> {
 
     fn add_step(&mut self, index: usize, step: &'a Step) {
         let task = match &step.what {
-            What::Maps(file, _) | What::Mapped(file, _) => self.input_index(file).map(Task::Map),
-            What::Reduces(key, _) | What::Reduced(key) => Some(Task::Reduce(self.partition(key))),
+            Event::Maps(file, _) | Event::Mapped(file, _) => self.input_index(file).map(Task::Map),
+            Event::Reduces(key, _) | Event::Reduced(key) => Some(Task::Reduce(self.partition(key))),
             _ => None,
         };
         // A late call belongs to the attempt in which it was sent.
@@ -97,8 +97,8 @@ impl<'a> Tasks<'a> {
                 && self.steps[it.start].at <= at
         });
         let begins = match (&step.what, latest.map(|latest| &self.attempts[latest])) {
-            (What::Reduces(key, _), Some(it)) => it.report.is_some() && it.keys.contains(&**key),
-            (What::Maps(..) | What::Reduces(..), _) => true,
+            (Event::Reduces(key, _), Some(it)) => it.report.is_some() && it.keys.contains(&**key),
+            (Event::Maps(..) | Event::Reduces(..), _) => true,
             _ => false,
         };
         if let Some(task) = task.filter(|_| begins) {
@@ -107,20 +107,20 @@ impl<'a> Tasks<'a> {
         }
         let Some(attempt) = latest.map(|latest| &mut self.attempts[latest]) else { return };
         match &step.what {
-            What::Reduces(key, _) => {
+            Event::Reduces(key, _) => {
                 attempt.keys.insert(key);
                 attempt.computed_at = None;
                 attempt.report = None;
                 attempt.lost_report = None;
             }
-            What::Mapped(..) | What::Reduced(_) => attempt.computed_at = Some(step.at),
+            Event::Mapped(..) | Event::Reduced(_) => attempt.computed_at = Some(step.at),
             _ if attempt.report.is_some() => {}
             _ if attempt.computed_at.is_none_or(|computed_at| at < computed_at) => {}
-            What::Unanswered(method) if self.heartbeats.iter().all(|(beat, _)| beat != method) => {
+            Event::Unanswered(method) if self.heartbeats.iter().all(|(beat, _)| beat != method) => {
                 attempt.lost_rpc.get_or_insert(method);
                 attempt.lost_report.get_or_insert(index);
             }
-            What::Call(call) if !self.heartbeats.contains(&(&call.method, &call.argument)) => {
+            Event::Call(call) if !self.heartbeats.contains(&(&call.method, &call.argument)) => {
                 attempt.report =
                     attempt.lost_rpc.is_none_or(|lost| lost == call.method).then_some(index);
             }
@@ -174,7 +174,7 @@ impl<'a> Tasks<'a> {
     }
 
     /// Returns the task that a worker most recently started, as of `step`.
-    pub(crate) fn task_at(&self, worker: Who, step: usize) -> Option<Task> {
+    pub(crate) fn task_at(&self, worker: Actor, step: usize) -> Option<Task> {
         Some(self.attempts.iter().rfind(|it| it.worker == worker && it.start <= step)?.task)
     }
 
@@ -208,9 +208,9 @@ fn heartbeats(steps: &[Step]) -> BTreeSet<(&str, &str)> {
     let mut heartbeats = BTreeSet::new();
     for step in steps {
         match &step.what {
-            What::Maps(..) | What::Reduces(..) => _ = busy_since.insert(step.who, step.at),
-            What::Mapped(..) | What::Reduced(_) => _ = busy_since.remove(&step.who),
-            What::Call(call) => {
+            Event::Maps(..) | Event::Reduces(..) => _ = busy_since.insert(step.who, step.at),
+            Event::Mapped(..) | Event::Reduced(_) => _ = busy_since.remove(&step.who),
+            Event::Call(call) => {
                 all.insert(&*call.method);
                 if busy_since.get(&step.who).is_some_and(|since| *since < call.sent) {
                     heartbeats.insert((&*call.method, &*call.argument));

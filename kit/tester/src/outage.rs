@@ -10,6 +10,6 @@ use crate::Context;
 pub fn wait_out_outage(context: &Context) {
     let outage = Duration::from_secs(if labrt::clock() == Clock::Virtual { 65 } else { 10 });
     let needed = context.elapsed() + outage + Duration::from_secs(120);
-    context.set_limit(context.limit().max(needed));
+    context.set_limit(context.progress().limit().max(needed));
     context.step("outage", format!("lets {outage:?} pass"), || labrt::thread::sleep(outage));
 }

@@ -7,13 +7,12 @@
 //! | [`versioned`] | the same for the labs of 2025 and 2026, whose keys have versions |
 //! | [`register`] | clients of a single register, for systems outside the course |
 //! | [`sharded`] | groups of servers that hand shards over, for the sharded labs |
-//! | [`shares`] | exhaustive tests of rebalancing, for their controllers |
+//! | [`rebalancing`] | exhaustive tests of rebalancing, for their controllers |
 
 mod clerk_processes;
 pub mod clients;
 pub mod kv;
+pub mod rebalancing;
 pub mod register;
 pub mod sharded;
-#[doc(alias = "rebalancing")]
-pub mod shares;
 pub mod versioned;

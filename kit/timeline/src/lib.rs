@@ -1,6 +1,8 @@
 //! Shows a failed run on one HTML page: `timeline.html` in every failure bundle.
 //! `docs/timeline.md` describes the page, and `docs/bundle.md` the other files.
 //!
+//! This crate is internal to the kit, and may change in any release.
+//!
 //! The page has one lane for each server and each client, on one time axis. It is
 //! one file: it needs no network, and a browser opens it from the disk.
 //!
@@ -45,7 +47,6 @@ const TEMPLATE: &str = include_str!("page/page.html");
 const STYLE: &str = concat!(include_str!("page/terms.css"), include_str!("page/page.css"));
 
 /// The style sheet with the colour of each term, which the page of `lab play` shares.
-#[doc(hidden)]
 pub const TERM_COLOURS: &str = include_str!("page/terms.css");
 
 /// The script's files, in the order in which they run.

@@ -232,7 +232,8 @@ impl PageData {
             let (method, request) = record::variant::named(&call.method, &call.request);
             (call.method, call.request) = (method.into_owned(), story::message(&request));
             call.reply = story::message(&call.reply);
-            self.refusals.extend(story::refusal(&call.reply).map(|flag| (index, flag.to_owned())));
+            self.refusals
+                .extend(story::rejection(&call.reply).map(|flag| (index, flag.to_owned())));
         }
         self.kinds = kinds.into_list();
         self.sites = sites.into_list();

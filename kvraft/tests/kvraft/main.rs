@@ -30,4 +30,4 @@ mod spellings;
 mod sweeps;
 mod torture;
 
-tester::parts![("3A", 14), ("3B", 9), ("2018", 8)];
+tester::unstable::parts![("3A", 14), ("3B", 9), ("2018", 8)];

@@ -35,10 +35,10 @@ fn load() -> Generic {
 #[test]
 fn five_clients_need_less_than_100_mb() {
     tester::test_alone("Test: memory use of five clients", |ctx| {
-        tester::processes::needs_threads("it measures the peak of one process");
+        tester::unstable::processes::needs_threads("it measures the peak of one process");
         generic(ctx, reference(), &load());
         // The check of the history was added first, so it runs before this check.
-        ctx.post_run_check_with(|| {
+        ctx.state().post_run_check_with(|| {
             let peak = ALLOCATOR.peak_bytes();
             let message = format!("{peak} bytes were in use at the same time, limit {LIMIT}");
             let result =

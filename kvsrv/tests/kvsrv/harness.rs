@@ -56,7 +56,7 @@ impl<S: Send + Sync + 'static> Node for KvNode<S> {
 
     fn describe(&self) -> Option<String> {
         let server: Arc<dyn std::any::Any + Send + Sync> = self.server.clone();
-        tester::optional!(describe, KvServer, &server.downcast::<KvServer>().ok()?)
+        tester::unstable::optional!(describe, KvServer, &server.downcast::<KvServer>().ok()?)
     }
 
     fn watch(&self) -> Vec<Watch> {

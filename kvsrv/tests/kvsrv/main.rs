@@ -12,4 +12,4 @@ mod mine;
 mod service;
 mod torture;
 
-tester::parts![("2", 4)];
+tester::unstable::parts![("2", 4)];

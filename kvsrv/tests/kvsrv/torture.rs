@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
 use labrpc::Latency;
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::clients::cast::BUSY;
+use tester::clients::workload::BUSY;
 use tester::clients::{Store, check_client_outages};
 use tester::faults::{Crashes, Faults, Kind};
-use tester::kv::{Mix, append, check_call_rates, crowd};
+use tester::kv::{Mix, append, check_call_rates, many_clients};
 use tester::{Net, ms};
 
 use crate::harness::{harness, reference};
@@ -22,7 +22,7 @@ fn shared_keys_X() {
     tester::test("Test: shared keys, late requests", |ctx| {
         ctx.checks_rules("kvsrv:5,4,11");
         let h = harness(ctx, reference(), Net::Unreliable);
-        if ctx.each_of(&[true, false]) {
+        if ctx.cases().each_of(&[true, false]) {
             // All messages take equally long, so messages that are sent together arrive
             // together.
             let round_trip = Duration::from_millis(1);
@@ -73,20 +73,23 @@ fn stalled_handler_X() {
         rival.record_as(1);
         rival.put("k", "old");
         let writes = [append, Store::create];
-        let write = ctx.each_of(&writes);
-        let lock = ctx.each_of(&[1, 2, 3]);
+        let write = ctx.cases().each_of(&writes);
+        let lock = ctx.cases().each_of(&[1, 2, 3]);
 
         // The call fails although its request arrives. After 10 ms, a retry waits for `connect`.
         faults.set([Kind::Late.up_to(ms(0))]);
         let context = ctx.clone();
         let lock_count = AtomicUsize::new(0);
-        stall::set(Some(Arc::new(move |&Stop { is_lock, server, site, .. }: &Stop| {
-            if !is_lock || server.is_none() || lock_count.fetch_add(1, Relaxed) + 1 != lock {
-                return Duration::ZERO;
-            }
-            context.describe(move || format!("the test stalls a thread of the server at {site}"));
-            ms(5000)
-        })));
+        stall::set(Some(Arc::new(
+            move |&StallPoint { is_lock, server, site, .. }: &StallPoint| {
+                if !is_lock || server.is_none() || lock_count.fetch_add(1, Relaxed) + 1 != lock {
+                    return Duration::ZERO;
+                }
+                context
+                    .describe(move || format!("the test stalls a thread of the server at {site}"));
+                ms(5000)
+            },
+        )));
         let writer = Arc::new(writer);
         let client = Arc::clone(&writer);
         let call = ctx.spawn("client 0", move || write(&client, "k", "new"));
@@ -140,7 +143,7 @@ fn sizes_X() {
 fn crowd_X() {
     tester::test("Test: late requests among many clients", |ctx| {
         ctx.checks_rules("kvsrv:5,10");
-        crowd(&harness(ctx, reference(), Net::Reliable));
+        many_clients(&harness(ctx, reference(), Net::Reliable));
     });
 }
 

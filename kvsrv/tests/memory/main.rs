@@ -18,7 +18,7 @@ mod harness;
 mod many;
 mod values;
 
-tester::parts![("2", 6)];
+tester::unstable::parts![("2", 6)];
 
 #[global_allocator]
 static ALLOCATOR: tester::CountingAllocator = tester::CountingAllocator::new();

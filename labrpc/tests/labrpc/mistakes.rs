@@ -5,7 +5,7 @@
 use labrpc::{ClientEnd, Network, Server, Service};
 use labrt::Failure;
 use serde::{Deserialize, Deserializer, Serialize};
-use tester::RunOptions;
+use tester::unstable::RunOptions;
 
 /// A type that cannot decode its own bytes.
 #[derive(Debug, Serialize)]

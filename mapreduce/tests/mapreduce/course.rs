@@ -22,7 +22,7 @@
 //! 3. The output of the test `early_exit` has eight lines.
 //! 4. A job that creates no file for 45 seconds fails before its limit of three minutes.
 
-use tester::programs::warn_of_twin;
+use tester::unstable::programs::warn_of_twin;
 use tester::{Finding, fail, finding};
 
 use crate::outputs::{assert_same, assert_unchanged};

@@ -86,7 +86,7 @@ impl Evidence {
             report += &format!("{} earlier workers are left out\n", self.started - PROCESSES);
         }
         // The grader's folders are read-only, and a student could not open a copy there.
-        if tester::programs::is_graded() {
+        if tester::unstable::programs::is_graded() {
             return report;
         }
         match self.keep(shelf) {

@@ -69,7 +69,7 @@ impl Printed {
     }
 
     fn drain(&self, pipe: &mut dyn BufRead, label: &str) {
-        let is_live = tester::programs::wants_output();
+        let is_live = tester::unstable::programs::wants_output();
         let mut shown = 0;
         let mut bytes = Vec::new();
         while pipe.take(PIECE).read_until(b'\n', &mut bytes).expect("the pipe can be read") > 0 {

@@ -42,7 +42,7 @@ fn idle_commit_X() {
 
         // A later leader may not commit an entry of this term without a new command (rule 17).
         if script.read(|play| play.seen_state(0)) != (term, true) {
-            return ctx.cut_case_short("S0 has lost its leadership");
+            return ctx.cases().cut_case_short("S0 has lost its leadership");
         }
         ctx.explain(format!(
             "S0 has led for 10 s since the loss, so the servers must apply {last} even if no \

@@ -59,7 +59,7 @@ fn kept_vote_X() {
         script.play("hold S1 to S2");
         script.play("elect S0 by S2");
         if script.read(|play| play.seen_state(0).0 != play.seen_state(1).0) {
-            return ctx.cut_case_short("S0 has won a later term than its rival's");
+            return ctx.cases().cut_case_short("S0 has won a later term than its rival's");
         }
 
         match message {

@@ -3,7 +3,7 @@
 
 use std::cmp::Ordering;
 
-use tester::scenario::{Fate, Lab, Limit, Messages, test_cases};
+use tester::scenario::{DeliveryDecision, Lab, Limit, Messages, test_cases};
 use tester::{Context, ms};
 
 use crate::harness::play::Play;
@@ -92,7 +92,7 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     );
     if order(request, reply, present) != order(0, case.0, case.1) {
         ctx.warn(&format!("{situation}. The test has aimed at a different order of these terms"));
-        ctx.cut_case_short("the terms had a different order");
+        ctx.cases().cut_case_short("the terms had a different order");
     }
     ctx.explain(situation);
 
@@ -102,7 +102,7 @@ fn check_reply(ctx: &Context, play: &Play, call: &str, case: Case) {
     let is_late = present > request;
     let limit = Limit::Time(ms(if reply > present && !is_late { 5000 } else { 100 }));
     let has_changed = || play.state(SENDER) != before;
-    play.stage().exchange(&[SENDER], limit, &|_| Fate::Lost, &has_changed);
+    play.stage().exchange(&[SENDER], limit, &|_| DeliveryDecision::Lost, &has_changed);
     let after @ (now, leads) = play.state(SENDER);
     let (is_right, expected) = if reply > present && !is_late {
         (now >= reply && !leads, describe((reply, false)))
@@ -174,7 +174,7 @@ fn begin_later_term(play: &Play) {
 fn tell_term(play: &Play, server: usize, peer: usize) {
     let knows = || term(play, peer) >= term(play, server);
     let peers = [peer];
-    let fate = Fate::of_calls(server, &peers, Fate::Lost);
+    let fate = DeliveryDecision::of_calls(server, &peers, DeliveryDecision::Lost);
     play.stage().exchange(&[server], Limit::Quiet, &fate, &knows);
     play.stage().drop(Messages::All);
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Weak};
 use labrt::channel::{Receiver, unbounded};
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant, peek};
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 use tester::{Cluster, Context, ensure};
 
 use crate::counter::Op;
@@ -53,7 +53,7 @@ impl Client {
                 let start = peek();
                 if let Some(reply) = server.submit(op) {
                     self.leader.store(i, Ordering::Relaxed);
-                    self.context.add_op();
+                    self.context.progress().add_op();
                     return Some(reply);
                 }
                 let failure = Some((peek() - start, start, i));
@@ -127,7 +127,6 @@ impl Callers {
     }
 
     /// Like [`all`](Self::all), for the callers of servers that were killed.
-    #[doc(hidden)]
     #[track_caller]
     pub(crate) fn all_after_kill(self, limit: Duration) -> Vec<Option<u64>> {
         self.join(limit, " after `kill` (rule 6)")

@@ -44,7 +44,7 @@ use labrt::time::Duration;
 use raft::{Raft, raft_service};
 use rsm::Rsm;
 pub(crate) use tester::ms;
-use tester::processes::{Portable, Process, serve_node};
+use tester::unstable::processes::{Portable, Process, serve_node};
 use tester::{
     Cluster, Columns, Context, Factory, Net, Node, Setup, Watch, fail, wait_for_ok, watch,
 };
@@ -131,7 +131,7 @@ impl RsmServer {
 impl Server for RsmServer {
     fn submit(&self, op: Op) -> Option<u64> {
         let text = || format!("submit({op:?}) on S{}", self.id.unwrap_or_default());
-        tester::trace_call(text, || {
+        tester::unstable::trace_call(text, || {
             labrt::thread::on_behalf_of(self.id, || self.rsm.submit(&op).ok())
         })
     }
@@ -155,7 +155,7 @@ impl Node for RsmServer {
     }
 
     fn describe(&self) -> Option<String> {
-        let raft = tester::optional!(describe, Raft, &self.rsm.raft().clone());
+        let raft = tester::unstable::optional!(describe, Raft, &self.rsm.raft().clone());
         Some(format!("count={} {}", self.count(), raft.unwrap_or_default()))
     }
 

@@ -30,4 +30,4 @@ mod submit;
 mod sweeps;
 mod torture;
 
-tester::parts![("4A", 7), ("4C", 1)];
+tester::unstable::parts![("4A", 7), ("4C", 1)];

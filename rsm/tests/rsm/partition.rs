@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::thread::sleep;
 use labrt::time::{Duration, peek};
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 use tester::{Context, fail};
 
 use crate::client::Callers;
@@ -120,7 +120,7 @@ fn outage_X() {
             reply
         });
         let count = h.inc();
-        tester::wait_out_outage(ctx);
+        tester::unstable::wait_out_outage(ctx);
         let hint = "the operation may yet be committed, so its caller must wait without a timeout";
         // Some Rafts step down without a majority, which is a reason to reject the caller.
         if let Some(reply) = caller.within(SECOND).pop()

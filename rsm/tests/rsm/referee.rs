@@ -16,8 +16,9 @@ use labrt::thread::sleep;
 use raft::{Raft, raft_service};
 use rsm::{Rsm, StateMachine};
 use serde::{Deserialize, Serialize};
-use tester::processes::{Argument, Incoming, Outgoing};
-use tester::{Machine, Node, Setup, ensure, ensure_eq};
+use tester::faults::Machine;
+use tester::unstable::processes::{Argument, Incoming, Outgoing};
+use tester::{Node, Setup, ensure, ensure_eq};
 
 use crate::harness::ms;
 
@@ -256,7 +257,7 @@ impl Node for WitnessNode {
     }
 
     fn describe(&self) -> Option<String> {
-        tester::optional!(describe, Raft, &self.rsm.raft().clone())
+        tester::unstable::optional!(describe, Raft, &self.rsm.raft().clone())
     }
 }
 

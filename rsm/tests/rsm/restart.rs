@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use labrt::thread::{sleep, yield_now};
 use labrt::time::Duration;
-use tester::{Context, RunOptions, ensure_eq};
+use tester::unstable::OnLeak;
+use tester::unstable::RunOptions;
+use tester::{Context, ensure_eq};
 
 use crate::client::Callers;
 use crate::counter::Op;
@@ -66,7 +68,7 @@ pub(crate) fn shut_down_under_load(ctx: &Context, h: &Harness) {
              (rule 6)\nMIT's tests allow this, but `shutdown_ends_submissions_X` does not"
         ));
         // These callers hold their servers, which needs no second warning.
-        ctx.ignore_leaks();
+        ctx.state().set_on_leak(OnLeak::Ignore);
     }
 }
 
@@ -137,7 +139,7 @@ fn shutdown_overtakes_callers_X() {
             let server = Arc::clone(&leader);
             let nulls = Callers::spawn(ctx, 10, move || server.submit(Op::Null));
             yield_now();
-            tester::for_suites::note_kill(id);
+            tester::unstable::note_kill(id);
             leader.kill();
             nulls.all_after_kill(SHUTDOWN_TIMEOUT);
             h.shut_down();

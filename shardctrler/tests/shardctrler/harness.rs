@@ -36,7 +36,7 @@ use std::fmt::Debug;
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use shardctrler::{Config, ShardCtrler};
-use tester::for_suites::note_without_key;
+use tester::unstable::note_without_key;
 use tester::{Cluster, Columns, Context, Factory, Net, Node, ensure_eq, fail, finding};
 
 use crate::model::{Call, check_changes};
@@ -169,7 +169,7 @@ pub(crate) fn make_clerk(cluster: &Controllers) -> Clerk {
     ends.connect(0..cluster.n());
     let mut shuffled = ends.ends();
     labrt::rng().shuffle(&mut shuffled);
-    cluster.context().construct("a clerk", true, || Clerk::new(shuffled))
+    cluster.context().report().construct("a clerk", true, || Clerk::new(shuffled))
 }
 
 /// Makes groups from their gids and the names of their servers.

@@ -26,7 +26,7 @@ impl Client {
 
     /// Makes a call.
     pub(crate) fn call(&mut self, input: Call) {
-        let call = self.ctx.history_time();
+        let call = self.ctx.progress().history_time();
         let output = match &input {
             Call::Join(groups) => {
                 self.clerk.join(groups);
@@ -42,7 +42,7 @@ impl Client {
             }
             Call::Query(num) => Some(self.clerk.query(*num)),
         };
-        let ret = self.ctx.history_time();
+        let ret = self.ctx.progress().history_time();
         self.history.push(Operation { client: self.number, input, call, output, ret });
     }
 
@@ -79,7 +79,7 @@ pub(crate) fn check_history(ctx: &Context, cluster: &Controllers, mut history: H
     }
     history.append(&mut reader.history);
     check_list(&list, &history);
-    ctx.post_run_check_with(move || verdict(list, &history));
+    ctx.state().post_run_check_with(move || verdict(list, &history));
 }
 
 /// Checks the rules that do not depend on the order of the calls. The check of the history

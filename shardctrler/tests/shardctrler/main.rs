@@ -31,4 +31,4 @@ mod stale;
 mod sweeps;
 mod walk;
 
-tester::parts![("4A", 3), ("X", 8)];
+tester::unstable::parts![("4A", 3), ("X", 8)];

@@ -7,9 +7,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardctrler::N_SHARDS;
-use tester::faults::{Crashes, Faults, Walk, one_of, twins};
-use tester::shares::{self, Change};
-use tester::{Context, Helper, LateRequests, Net, ensure_eq};
+use tester::faults::{Crashes, Faults, LateRequests, Walk, one_of, twins};
+use tester::unstable::rebalancing::{self, Change};
+use tester::{Context, Helper, Net, ensure_eq};
 
 use crate::harness::{
     Clerk, Controllers, Gid, Groups, MakeServer, blame, controllers, make_clerk, reference,
@@ -96,7 +96,7 @@ fn first_joins(client: &mut Client) {
 /// Tries all small cases. There are too many for one history, so each is checked separately.
 fn small_cases(clerk: &Clerk) {
     let mut config = clerk.query(None);
-    shares::try_all(4, |change| {
+    rebalancing::try_all(4, |change| {
         let call = match change {
             Change::Join(gid) => {
                 clerk.join(&named(&[gid]));
@@ -180,7 +180,7 @@ fn balance_X() {
         check_history(ctx, &cluster, walker.client.into_history());
         check_high_numbers(&reader);
         if !ctx.ends_early() {
-            ctx.set_limit(shares::TIME_LIMIT);
+            ctx.set_limit(rebalancing::TIME_LIMIT);
             small_cases(&make_clerk(&cluster));
         }
     });

@@ -4,8 +4,9 @@
 //! `lab` knows from the name of this module that its torture test is optional.
 
 use labrt::thread::sleep;
+use tester::faults::SaveAlarm;
 use tester::kv::Client;
-use tester::{Context, Net, SaveAlarm, ensure};
+use tester::{Context, Net, ensure};
 
 use crate::harness::{
     Harness, KEYS, KvClerk, MakeServer, TIME_PER_CONFIG, Table, ms, reference, servers,

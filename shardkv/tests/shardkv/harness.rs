@@ -123,7 +123,7 @@ impl CtrlerHarness {
 
     /// Returns the newest configuration.
     pub(crate) fn config(&self) -> Config {
-        tester::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
+        tester::unstable::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
     }
 
     /// Returns the keys whose shards belong to group `g` now.
@@ -164,7 +164,7 @@ impl Harness {
         count: usize,
     ) -> Self {
         ctx.set_columns(Columns::None);
-        ctx.set_shard_of(shard_of);
+        ctx.report().set_shard_of(shard_of);
         let mut groups = Groups::new(ctx);
         let ctrler = CtrlerHarness::new(&groups, "ctlr-");
         let max_raft_state = Arc::new(Mutex::new(max_raft_state));

@@ -22,7 +22,7 @@ fn stalled_elections_X() {
     const ROUNDS: usize = 6;
     test_random_cases("Test: threads stall during elections", CASES, |ctx| {
         ctx.checks_rules("shardkv:17,16,18");
-        ctx.skip_replica_check();
+        ctx.state().skip_replica_check();
         let faults = Faults::new(ctx);
         let h = Harness::with(ctx, reference(), Net::Reliable, Some(1000), 2);
         h.ctrler().join(&[0, 1]);
@@ -92,5 +92,5 @@ fn restart_with_same_leader(ctx: &Context, h: &Harness, faults: &Faults) {
     faults.calm();
     ctx.cover("a leader leads again after a restart", leader.is_some() && group.leader() == leader);
     // A slow election must not use up the time of the test.
-    ctx.set_limit(ctx.limit() + start.elapsed());
+    ctx.set_limit(ctx.progress().limit() + start.elapsed());
 }

@@ -92,7 +92,7 @@ fn small_copies_X() {
 fn play(ctx: &Context, case: Case) {
     // The longer tests compare the replicas during faults.
     if case.is_some() {
-        ctx.skip_replica_check();
+        ctx.state().skip_replica_check();
     }
     let faults = Faults::new(ctx);
     let h = Harness::with(ctx, reference(), Net::Reliable, None, 2);
@@ -114,8 +114,8 @@ fn play(ctx: &Context, case: Case) {
 
     if has_begun.is_some_and(|it| !it.load(Ordering::Relaxed)) {
         // All cases are the same run up to their event, so no later event would begin either.
-        ctx.cut_case_short("the changes were complete before the save of the case");
-        return ctx.omit_later_cases();
+        ctx.cases().cut_case_short("the changes were complete before the save of the case");
+        return ctx.cases().omit_later_cases();
     }
     walk.heal();
     table.check(&h.ctrler().make_clerk());
@@ -160,7 +160,7 @@ fn schedule(
             }
             Event::Copies => {
                 if !context.step("faults", event.to_string(), || requests.repeat()) {
-                    context.cut_case_short("some requests were too old to arrive again");
+                    context.cases().cut_case_short("some requests were too old to arrive again");
                 }
             }
         }

@@ -4,10 +4,10 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 use shardkv::Clerk;
 use tester::clients::{check_dead_server, check_reads_at_old_leaders};
-use tester::faults::{Faults, Kind, Parties, twins};
+use tester::faults::{Faults, Kind, Parties, SaveAlarm, twins};
 use tester::kv::append;
 use tester::sharded::{check_handover_outage, check_retry_at_stale_server};
-use tester::{Amount, Net, SaveAlarm, wait_for};
+use tester::{Amount, Net, wait_for};
 
 use crate::harness::{Harness, KEYS, Table, ms, reference, servers, shard_of};
 

@@ -1,6 +1,6 @@
 //! Systematic fault injection: [`tester::faults::sweep`] repeats a shard handover for each fault.
 
-use tester::clients::cast::reader_of;
+use tester::clients::workload::reader_of;
 use tester::faults::{Crashes, Faults, Walk, one_of};
 use tester::{Helper, Net};
 

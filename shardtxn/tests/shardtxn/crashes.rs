@@ -1,7 +1,8 @@
 //! Tests that crash servers and whole groups at each step of a transaction.
 
 use labrt::thread::sleep;
-use tester::{Context, Net, SaveAlarm};
+use tester::faults::SaveAlarm;
+use tester::{Context, Net};
 
 use crate::harness::{Calls, Harness, MakeServer, Shape, gid, key, ms, reference};
 

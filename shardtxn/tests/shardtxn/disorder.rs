@@ -221,7 +221,8 @@ fn crossed_locks_X() {
             let burst = Kind::Bursts.of(parties(h.group(g))).against(parties(h.group(1 - g)));
             faults.inject(burst.up_to(ms(DELAY_MS)), ms(DELAY_MS));
         }
-        ctx.hint_if_stuck("each transaction may hold a lock that the other needs; one must abort");
+        ctx.report()
+            .hint_if_stuck("each transaction may hold a lock that the other needs; one must abort");
         let writers = writers.map(|(client, call)| ctx.spawn("writer", move || client.make(call)));
         writers.into_iter().for_each(|writer| drop(writer.join()));
 

@@ -101,7 +101,7 @@ impl Harness {
     /// Starts a system. No group joins yet. The network is reliable until all
     /// servers have started.
     pub(crate) fn new(ctx: &Context, make: MakeServer, net: Net, shape: Shape) -> Self {
-        ctx.in_extra_lab();
+        ctx.report().in_extra_lab();
         ctx.set_columns(Columns::None);
         let mut groups = Groups::new(ctx);
         let ctrler = Cluster::on(groups.test_network(), "ctlr-", shape.servers, CtrlerNode::make);
@@ -162,7 +162,7 @@ impl Harness {
 
     /// Returns the newest configuration.
     pub(crate) fn config(&self) -> Config {
-        tester::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
+        tester::unstable::trace_call(|| "query(None)".to_owned(), || self.admin.query(None))
     }
 
     /// Returns one shard of each group that has a shard.
@@ -219,7 +219,7 @@ impl Harness {
         let pause = TIME_PER_CONFIG * pending as u32;
         let ctx = self.ctrler().context();
         let needed = Duration::from_secs(ctx.elapsed().as_secs()) + pause + 2 * CALL_TIMEOUT;
-        ctx.set_limit(ctx.limit().max(needed));
+        ctx.set_limit(ctx.progress().limit().max(needed));
         for group in self.groups() {
             wait_for("a leader", CALL_TIMEOUT, || group.leader());
         }

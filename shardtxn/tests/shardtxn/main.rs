@@ -41,4 +41,4 @@ mod sweeps;
 mod throughput;
 mod walk;
 
-tester::parts![("T", 12), ("X", 32)];
+tester::unstable::parts![("T", 12), ("X", 32)];

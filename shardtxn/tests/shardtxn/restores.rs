@@ -66,7 +66,7 @@ fn late_decision_X() {
                     Kind::SlowReplies.of(parties(h.ctrler())).up_to(ms(500)),
                     Duration::MAX,
                 );
-                tester::wait_out_outage(ctx);
+                tester::unstable::wait_out_outage(ctx);
             });
         }
     });

@@ -57,9 +57,9 @@ fn small_crashes_X() {
         } else if let Some(leader) = group.leader() {
             group.crash(leader);
         } else {
-            ctx.cut_case_short("the group had no leader to crash");
+            ctx.cases().cut_case_short("the group had no leader to crash");
         }
-        ctx.hint_if_stuck(
+        ctx.report().hint_if_stuck(
             "a new leader must continue the open transactions (rule 20). Raft applies their \
              entries only after the service has submitted a command, such as a no-op",
         );
@@ -100,7 +100,7 @@ fn small_leaves_X() {
         let fault = format!("the groups lose contact, and group {} leaves", gid(g));
         let scene = Scene::begin(ctx, save, &fault, Client::swap);
         scene.leave_with_locks(&[g]);
-        ctx.hint_if_stuck("a group that has left must still send and receive decisions");
+        ctx.report().hint_if_stuck("a group that has left must still send and receive decisions");
         scene.check_swapped();
     });
 }
@@ -154,7 +154,7 @@ impl Scene {
     /// Starts the groups and the swap, and returns right after this save. `fault` says for the
     /// report what the caller does then.
     fn begin(ctx: &Context, save: u64, fault: &str, swap: fn(&Client, &str, &str)) -> Scene {
-        ctx.skip_replica_check();
+        ctx.state().skip_replica_check();
         let faults = Faults::new(ctx);
         let shape = Shape { max_raft_state: Some(MAX_RAFT_STATE), ..Shape::groups(2) };
         let h = Harness::joined(ctx, reference(), Net::Reliable, shape);
@@ -176,17 +176,18 @@ impl Scene {
         sleep(ms(300));
 
         ctx.explain(format!("the case: after save {save} of a swap between two groups, {fault}"));
-        ctx.hint_if_stuck("a decision must be repeated until each participant has it (rule 5)");
+        ctx.report()
+            .hint_if_stuck("a decision must be repeated until each participant has it (rule 5)");
         let [a, b] = keys.clone();
         let swapper = ctx.spawn("swapper", move || swap(&client, &a, &b));
         let begin = Instant::now();
         faults.saves().wait_for_save(save, TRANSACTION_TIME);
         if begin.elapsed() >= TRANSACTION_TIME {
             // All cases are the same run up to their fault, so no later save happens either.
-            ctx.omit_later_cases();
+            ctx.cases().omit_later_cases();
             // The regular last case is whole: its fault follows the complete swap.
             if save <= MIN_SAVES || !swapper.is_finished() {
-                ctx.cut_case_short("the swap did not make the save that the case names");
+                ctx.cases().cut_case_short("the swap did not make the save that the case names");
             }
         } else if save == MAX_SAVES && !swapper.is_finished() {
             ctx.warn(&format!(

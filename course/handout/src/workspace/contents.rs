@@ -32,7 +32,7 @@ const ROOT_FILES: [&str; 7] = [
 pub(crate) const KIT_DIR: &str = "kit";
 
 /// The packages under [`KIT_DIR`] that students get, without their tests.
-const KIT_PACKAGES: [&str; 16] = [
+const KIT_PACKAGES: [&str; 18] = [
     "cli",
     "cluster",
     "handout",
@@ -44,10 +44,12 @@ const KIT_PACKAGES: [&str; 16] = [
     "porcupine-cli",
     "printing",
     "record",
+    "record-text",
     "slips",
     "story",
     "tester",
     "tester-core",
+    "tester-driver",
     "timeline",
 ];
 

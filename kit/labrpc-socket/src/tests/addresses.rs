@@ -3,7 +3,7 @@
 use super::*;
 
 fn short_handshake_timeout() -> Options {
-    Options { greeting_limit: Duration::from_millis(100), ..Options::default() }
+    Options { handshake_timeout: Duration::from_millis(100), ..Options::default() }
 }
 
 #[test]

@@ -70,7 +70,7 @@ fn a_call_that_gets_no_thread_ends_without_a_reply() {
 
 #[test]
 fn the_handshake_has_one_deadline() {
-    let options = Options { greeting_limit: Duration::from_millis(300), ..Options::default() };
+    let options = Options { handshake_timeout: Duration::from_millis(300), ..Options::default() };
     let (serving, _closes) = serve(options);
     let mut slow = connect_raw(&serving);
     slow.set_read_timeout(Some(Duration::from_millis(100))).expect("the socket is open");
@@ -92,7 +92,7 @@ fn the_handshake_has_one_deadline() {
 #[test]
 fn dial_times_out_without_a_server_handshake() {
     let bound = bind::bind(&any_port(), &tight_options()).expect("the system has a free port");
-    let options = Options { greeting_limit: Duration::from_millis(50), ..Options::default() };
+    let options = Options { handshake_timeout: Duration::from_millis(50), ..Options::default() };
     let address = &bound.address;
     let error = dial(address, options).expect_err("the server does not greet").to_string();
     assert_eq!(error, format!("{address}: it does not greet in time"));

@@ -80,7 +80,7 @@ fn a_saturated_connection_stays_open_and_queues_calls() {
         .collect();
     // During this time, the server sends only pongs. Without these pongs, the
     // clients would consider the server crashed.
-    thread::sleep(tight_options().silence * 4);
+    thread::sleep(tight_options().idle_timeout * 4);
     assert_eq!(gauge.current.load(SeqCst), 3);
     drop(release);
     for call in calls {

@@ -3,7 +3,7 @@
 use super::scheduler::Phase;
 use super::{CallSite, Sim, Slot};
 use crate::beside;
-use crate::steps::{self, Watcher, What};
+use crate::steps::{self, ActionKind, Watcher};
 use crate::trace::kind::{FIELDS, Kind};
 use crate::trace::recorder::Origin;
 
@@ -69,7 +69,7 @@ impl Sim {
     /// Ends the current thread's [atomic update](crate::steps), if any.
     pub(crate) fn end_atomic_update(&self) {
         if let Some(site) = self.with_current(|thread| thread.last_atomic_write.take()).flatten() {
-            steps::notify_watcher(What::Unlock(site));
+            steps::notify_watcher(ActionKind::Unlock(site));
         }
     }
 

@@ -32,7 +32,6 @@ pub fn catch_unwind<F: FnOnce() -> R + UnwindSafe, R>(body: F) -> std::thread::R
 
 /// Like [`std::panic::resume_unwind`], but marks the thread as unwinding. std's function skips the
 /// panic hook, so teardown would unwind the thread a second time.
-#[doc(hidden)]
 pub fn resume_unwind(payload: Box<dyn Any + Send>) -> ! {
     if let Some(sim) = sim::current() {
         sim.begin_unwinding();

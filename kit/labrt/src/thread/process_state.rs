@@ -7,11 +7,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::Duration;
 
-use crate::stall::Stop;
+use crate::stall::StallPoint;
 
 /// Stands in for the operating system of a simulated [`Process`](super::Process): supplies its id,
 /// and receives its output and exit status. Tests implement this. No method may switch threads.
-#[doc(hidden)]
 pub trait Program: Any + Send + Sync {
     /// Returns the result of `std::process::id`.
     fn id(&self) -> u32;
@@ -27,7 +26,7 @@ pub trait Program: Any + Send + Sync {
     fn panics(&self);
 
     /// Called when the test stalls a thread outside framework code, for up to this time.
-    fn stalls(&self, _stop: &Stop, _time: Duration) {}
+    fn stalls(&self, _stop: &StallPoint, _time: Duration) {}
 }
 
 impl fmt::Debug for dyn Program {

@@ -21,13 +21,12 @@ pub struct Field {
     /// The name of the field.
     pub name: &'static str,
     /// How to read the number of the field.
-    pub form: Form,
+    pub form: Encoding,
 }
 
 /// The encoding of a field's value as a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[doc(alias = "Encoding")]
-pub enum Form {
+pub enum Encoding {
     /// The number itself.
     Number,
     /// 0 means no value; any other number is the value plus 1.
@@ -54,7 +53,6 @@ pub enum Value {
 impl Kind {
     /// Creates a kind with this name and these fields. The fields have the same
     /// order as the numbers in an event.
-    #[doc(hidden)]
     pub const fn new(name: &'static str, fields: &'static [Field]) -> Self {
         assert!(fields.len() <= FIELDS, "an event has at most 5 fields");
         Kind { name, fields, hash: fnv1a_hash(name) }
@@ -90,14 +88,14 @@ const fn fnv1a_hash(name: &str) -> u64 {
     hash
 }
 
-impl Form {
+impl Encoding {
     /// Converts a number of this form into its value.
     pub(super) fn read(self, number: u64) -> Value {
         match self {
-            Form::Number => Value::Number(number),
-            Form::Optional => number.checked_sub(1).map_or(Value::None, Value::Number),
-            Form::Flag => Value::Flag(number != 0),
-            Form::Word(words) => Value::Word(words[number as usize]),
+            Encoding::Number => Value::Number(number),
+            Encoding::Optional => number.checked_sub(1).map_or(Value::None, Value::Number),
+            Encoding::Flag => Value::Flag(number != 0),
+            Encoding::Word(words) => Value::Word(words[number as usize]),
         }
     }
 }
@@ -116,14 +114,14 @@ impl fmt::Display for Value {
 /// A type that a field of an event may have.
 pub trait Traced {
     /// How to read the number of the field.
-    const FORM: Form;
+    const FORM: Encoding;
 
     /// Converts the value into a number.
     fn number(self) -> u64;
 }
 
 impl Traced for u64 {
-    const FORM: Form = Form::Number;
+    const FORM: Encoding = Encoding::Number;
 
     #[inline]
     fn number(self) -> u64 {
@@ -132,7 +130,7 @@ impl Traced for u64 {
 }
 
 impl Traced for usize {
-    const FORM: Form = Form::Number;
+    const FORM: Encoding = Encoding::Number;
 
     #[inline]
     fn number(self) -> u64 {
@@ -141,7 +139,7 @@ impl Traced for usize {
 }
 
 impl Traced for bool {
-    const FORM: Form = Form::Flag;
+    const FORM: Encoding = Encoding::Flag;
 
     #[inline]
     fn number(self) -> u64 {
@@ -150,9 +148,9 @@ impl Traced for bool {
 }
 
 impl<T: Traced> Traced for Option<T> {
-    const FORM: Form = {
-        assert!(matches!(T::FORM, Form::Number), "only a number can be optional");
-        Form::Optional
+    const FORM: Encoding = {
+        assert!(matches!(T::FORM, Encoding::Number), "only a number can be optional");
+        Encoding::Optional
     };
 
     #[inline]

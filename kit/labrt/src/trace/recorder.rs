@@ -37,7 +37,6 @@ impl Event {
     }
 
     /// Returns the value of one field.
-    #[doc(hidden)]
     pub fn field(&self, name: &str) -> Option<Value> {
         let at = self.kind.fields().iter().position(|field| field.name == name)?;
         Some(self.kind.fields()[at].form.read(self.numbers[at]))
@@ -70,8 +69,7 @@ pub enum Origin {
 
 /// An event with its context: its origin, and information about its thread.
 #[derive(Debug)]
-#[doc(alias = "EventContext")]
-pub struct Moment<'a> {
+pub struct EventContext<'a> {
     /// The step.
     pub event: &'a Event,
     /// The origin of the step.
@@ -87,4 +85,4 @@ pub struct Moment<'a> {
 
 /// A callback for each step of a simulation. During the call the simulator's
 /// state is borrowed, so the callback must not use any operation of this crate.
-pub type Recorder = Box<dyn FnMut(&Moment<'_>) + Send>;
+pub type Recorder = Box<dyn FnMut(&EventContext<'_>) + Send>;

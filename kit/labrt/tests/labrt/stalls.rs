@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::sync::{Mutex, MutexGuard};
 use labrt::time::{Duration, peek};
 use labrt::{channel, thread};
@@ -11,7 +11,7 @@ use crate::modes::{MS, simulate};
 
 /// Stalls threads for a second at the call site with this index.
 fn stall_at(site_index: usize) {
-    let decide = move |stop: &Stop| 1000 * MS * u32::from(stop.place == Some(site_index));
+    let decide = move |stop: &StallPoint| 1000 * MS * u32::from(stop.place == Some(site_index));
     stall::set(Some(Arc::new(decide)));
 }
 

@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use record::progress::Stretch;
+use record::progress::PeriodWithoutProgress;
 use record::step::{Step, What};
 
 use super::Progress;
@@ -24,7 +24,7 @@ impl Progress {
     /// clients need still applies commands. The first `background_retries` links stay first.
     pub(super) fn add_consensus_layer(
         &self,
-        period: &mut Stretch,
+        period: &mut PeriodWithoutProgress,
         background_retries: usize,
         client: Option<&Party>,
     ) {

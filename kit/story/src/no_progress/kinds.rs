@@ -1,11 +1,11 @@
 //! Decides the kind of a stuck run, and lists the sections that each kind has.
 //!
-//! The sections fill the fields of a [`Stretch`], which a bundle stores. To reorder a report,
+//! The sections fill the fields of a [`PeriodWithoutProgress`], which a bundle stores. To reorder a report,
 //! change `lines` in `render/no_progress.rs`, which prints these fields. The order here matters
 //! only among sections that append to the same field: `history` or `situation`.
 
 use record::FailureKind;
-use record::progress::Stretch;
+use record::progress::PeriodWithoutProgress;
 
 use super::Progress;
 use super::sections::Sections;
@@ -49,7 +49,7 @@ impl StuckKind {
 }
 
 /// Returns the sections of a run's kind.
-pub(super) fn summarize(progress: &Progress) -> Stretch {
+pub(super) fn summarize(progress: &Progress) -> PeriodWithoutProgress {
     let mut sections = Sections::new(progress);
     match StuckKind::of(progress) {
         StuckKind::NoEffect(calls) => no_effect(&mut sections, calls),

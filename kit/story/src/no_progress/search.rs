@@ -1,16 +1,19 @@
 //! Suggests a search for a stuck run. Most of its steps are healthy heartbeats, which do not help.
 
 use record::FailureKind;
-use record::progress::Stretch;
+use record::progress::PeriodWithoutProgress;
 
 use super::Progress;
 use super::operations::Operation;
-use crate::text::rejections::refusal;
+use crate::text::rejections::rejection;
 use crate::text::search_word;
 
 impl Progress {
     /// Returns the words of a search that has a match, and the time at which it should begin.
-    pub(super) fn suggest_search(&self, period: &Stretch) -> Option<(String, Option<u64>)> {
+    pub(super) fn suggest_search(
+        &self,
+        period: &PeriodWithoutProgress,
+    ) -> Option<(String, Option<u64>)> {
         if !matches!(self.finding.kind, FailureKind::NoProgress | FailureKind::TimeLimit) {
             return None;
         }
@@ -19,7 +22,7 @@ impl Progress {
         if let Some(link) = period.links.first()
             && stuck.is_none_or(|it| it.client.to_string() != link.from)
             && let Some(replies) = link.replies.first()
-            && let Some(flag) = refusal(&replies.fields.join(", "))
+            && let Some(flag) = rejection(&replies.fields.join(", "))
         {
             let since = stuck.map_or(period.since, |it| it.since.min(period.since));
             return Some((format!("{} {flag}", link.method), Some(since)));

@@ -1,17 +1,17 @@
 //! Fills the sections of a stuck run's summary. `kinds.rs` says which of them a run has.
 
 use record::FailureKind;
-use record::progress::{Link, Stretch};
+use record::progress::{Link, PeriodWithoutProgress};
 
 use super::operations::Operation;
 use super::wait_chains::WaitReporter;
 use super::{LONG_WAIT_NANOS, Progress};
 use crate::text::heuristics;
-use crate::text::rejections::refusal;
+use crate::text::rejections::rejection;
 use crate::text::state_table::Fields;
 
 pub(super) struct Sections<'a> {
-    pub(super) period: Stretch,
+    pub(super) period: PeriodWithoutProgress,
     progress: &'a Progress,
     /// The operation that the report follows, and its thread.
     followed: Option<(u64, &'a Operation)>,
@@ -23,7 +23,7 @@ impl<'a> Sections<'a> {
     /// Begins with what all kinds have: the faults, and whether threads wait for each other.
     pub(super) fn new(progress: &'a Progress) -> Self {
         let Progress { finding, threads, faults, period_start, end, .. } = progress;
-        let mut period = Stretch::default();
+        let mut period = PeriodWithoutProgress::default();
         period.since = *period_start;
         period.situation.extend(faults.describe(*end));
         let mut waiters = finding.threads.iter().filter_map(|id| threads.live.get(id));
@@ -149,7 +149,7 @@ impl<'a> Sections<'a> {
     /// first call keeps its details, because a loop of successful calls may be the bug. In a stuck
     /// run, so do the calls between peers: a heartbeat may show that the leader commits nothing.
     pub(super) fn fold_routine_calls(&mut self) {
-        let Stretch { links, threads, longest_field, .. } = &mut self.period;
+        let PeriodWithoutProgress { links, threads, longest_field, .. } = &mut self.period;
         let has_finding = !threads.is_empty() || longest_field.is_some();
         if !has_finding && let Some(first) = links.first_mut() {
             first.routine_reply = None;
@@ -181,7 +181,7 @@ fn accepting_reply(link: &Link, end: u64) -> Option<String> {
     if answered * 2 <= link.requests.count || link.last + LONG_WAIT_NANOS < end {
         return None;
     }
-    if link.replies.iter().any(|it| refusal(&it.fields.join(", ")).is_some()) {
+    if link.replies.iter().any(|it| rejection(&it.fields.join(", ")).is_some()) {
         return None;
     }
     let fields = &link.replies.first()?.fields;

@@ -1,9 +1,9 @@
 //! Prints the summary of a stuck run: waits, RPC statistics and server states.
 //!
-//! It reads only the stored [`Stretch`], whose sections `no_progress/kinds.rs` has chosen.
+//! It reads only the stored [`PeriodWithoutProgress`], whose sections `no_progress/kinds.rs` has chosen.
 
 use printing::escaped;
-use record::progress::{Link, Messages, Stretch};
+use record::progress::{Link, Messages, PeriodWithoutProgress};
 use record::story::Story;
 
 use crate::collections::set;
@@ -36,7 +36,7 @@ type Block = (String, Vec<String>);
 /// the blocked threads and the longest field.
 pub(crate) fn lines(
     story: &Story,
-    period: &Stretch,
+    period: &PeriodWithoutProgress,
     length: Length,
     annotate: Annotate,
 ) -> Vec<String> {
@@ -104,13 +104,13 @@ fn routine_lines(links: &[&Link]) -> Vec<String> {
 }
 
 /// Splits the links into those that get a single line, and the others.
-fn split_routine(period: &Stretch, length: Length) -> (Vec<&Link>, Vec<&Link>) {
+fn split_routine(period: &PeriodWithoutProgress, length: Length) -> (Vec<&Link>, Vec<&Link>) {
     period.links.iter().partition(|link| link.routine_reply.is_some() && length == Length::Core)
 }
 
 /// Formats the calls of a service, the most important one last.
 fn service_lines(
-    period: &Stretch,
+    period: &PeriodWithoutProgress,
     since: u64,
     end: u64,
     length: Length,
@@ -207,7 +207,7 @@ fn fit_blocks(blocks: Vec<Block>, max_lines: usize) -> Vec<String> {
     lines
 }
 
-fn heading(period: &Stretch, detailed: &[&Link]) -> String {
+fn heading(period: &PeriodWithoutProgress, detailed: &[&Link]) -> String {
     if let Some(since) = period.counted_since.map(fmt_secs)
         && period.links.is_empty()
     {
@@ -259,12 +259,17 @@ fn link_summary(link: &Link) -> String {
 }
 
 /// Returns whether this is the first link with the most calls. A report always names it.
-fn is_busiest(period: &Stretch, link: &Link) -> bool {
+fn is_busiest(period: &PeriodWithoutProgress, link: &Link) -> bool {
     let busiest = period.links.iter().rev().max_by_key(|it| it.omitted + it.requests.count);
     busiest.is_some_and(|busiest| std::ptr::eq(busiest, link))
 }
 
-fn call_lines(period: &Stretch, end: u64, length: Length, annotate: Annotate) -> Vec<String> {
+fn call_lines(
+    period: &PeriodWithoutProgress,
+    end: u64,
+    length: Length,
+    annotate: Annotate,
+) -> Vec<String> {
     let max_lines = if length == Length::Core { CALL_LINES } else { usize::MAX };
     let (routine, links) = split_routine(period, length);
     let mut lines = vec![heading(period, &links)];
@@ -307,7 +312,7 @@ fn call_lines(period: &Stretch, end: u64, length: Length, annotate: Annotate) ->
     lines
 }
 
-fn stopped_name(period: &Stretch, link: &Link) -> String {
+fn stopped_name(period: &PeriodWithoutProgress, link: &Link) -> String {
     let route = format_route(&link.from, link.to);
     let result = match link.failed {
         _ if !link.replies.is_empty() => "",

@@ -12,7 +12,6 @@ use crate::text::{Annotate, Length, WIDTH, fmt_time};
 const KEY_HEAD_TAIL_CHARS: usize = 25;
 
 /// Consecutive rows of a report, such as those of one step.
-#[doc(hidden)]
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Block {
@@ -23,7 +22,6 @@ pub struct Block {
 }
 
 /// Formats a trace summary for a report. `annotate` adds functions to the source lines in a text.
-#[doc(hidden)]
 pub fn blocks(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<Block> {
     format(story, Length::Core, annotate)
 }

@@ -48,7 +48,6 @@ impl Query {
 
     /// Returns the period in nanoseconds. It has all times that are printed as one of its
     /// milliseconds, so that a time from a report finds its step.
-    #[doc(hidden)]
     pub fn nanos(&self) -> RangeInclusive<u64> {
         let start = self.range_millis.start().saturating_mul(1_000_000);
         let end = self.range_millis.end().saturating_mul(1_000_000);

@@ -1,7 +1,7 @@
 //! Finds the steps that a failed check names. A report shows all of them, whatever their length.
 
 use record::description::Change;
-use record::{Breach, FailureKind, Finding, WriteRole};
+use record::{FailureKind, Finding, InvariantViolation, WriteRole};
 
 use crate::selection::key_history::groups::Groups;
 use crate::selection::scoring::Candidate;
@@ -108,7 +108,7 @@ impl Named {
 
     /// Adds the wrong step and those that the check cites. If it cites none, adds the steps that
     /// have written what the wrong one loses or acts on.
-    fn add_breach(&mut self, run: &Run, breach: &Breach) {
+    fn add_breach(&mut self, run: &Run, breach: &InvariantViolation) {
         let id = breach.server;
         self.breach = breach_step(run, breach);
         self.is_divergence = breach.diverged;
@@ -144,7 +144,7 @@ impl Named {
     }
 
     /// Adds the last change of the field on each replica, up to the step at which it was compared.
-    fn add_differing_field(&mut self, run: &Run, breach: &Breach) {
+    fn add_differing_field(&mut self, run: &Run, breach: &InvariantViolation) {
         let Some((name, item)) = last_field(&breach.field) else { return };
         // `describe` may nest the field in other ways than `show_replica`, so ignore its parents.
         let item = payload::plain(item).replace(' ', "");
@@ -162,7 +162,7 @@ impl Named {
         self.is_complete = self.steps.len() > known;
     }
 
-    fn add_writers(&mut self, run: &Run, breach: &Breach, wrong: usize) {
+    fn add_writers(&mut self, run: &Run, breach: &InvariantViolation, wrong: usize) {
         let id = breach.server;
         for ServerChange { server, change, previous_writer, .. } in &run[wrong].changes {
             if *server == id && change.is_loss() {
@@ -300,7 +300,7 @@ impl Named {
 }
 
 /// Returns the step of a violation, unless the trace lacks the step.
-fn breach_step(run: &Run, breach: &Breach) -> Option<BreachStep> {
+fn breach_step(run: &Run, breach: &InvariantViolation) -> Option<BreachStep> {
     let step_at = |index, is_request| BreachStep { index, site: breach.place.clone(), is_request };
     if breach.place.is_none() {
         return Some(step_at(last_restart(run, breach.server)?, false));

@@ -5,7 +5,6 @@ use record::description::{self, Change};
 use crate::text::layout::Field;
 
 /// Says how one description of a server differs from the one before.
-#[doc(hidden)]
 pub fn state_changes(before: &str, after: &str) -> Vec<String> {
     description::changes(before, after).iter().map(format_change).collect()
 }

@@ -41,8 +41,7 @@ impl<'a> Rejections<'a> {
 }
 
 /// Returns the flag that suggests a rejection in a [`message`], such as `ok=false`.
-#[doc(alias = "rejection")]
-pub fn refusal(reply: &str) -> Option<&str> {
+pub fn rejection(reply: &str) -> Option<&str> {
     // A variant comes before its contents, which say more.
     flags(reply)
         .into_iter()
@@ -103,7 +102,7 @@ mod tests {
             (r#"{"err":null,"wrong_leader":false,"role":"Leader"}"#, None, false),
             (r#"{"err":"OK","replies":{"7":{"err":"NoKey"}}}"#, None, false),
         ] {
-            assert_eq!(refusal(&message(json)), flag, "{json}");
+            assert_eq!(rejection(&message(json)), flag, "{json}");
             assert_eq!(is_wrong_leader(json), wrong_leader, "{json}");
         }
         let mut learned = Rejections::default();

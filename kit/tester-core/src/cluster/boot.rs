@@ -78,7 +78,7 @@ impl<N: Node> Cluster<N> {
         let context = self.context().clone();
         let name = format!("S{}", self.server_id(i));
         // A restarted server may wait for its peers, as in diskv.
-        move || context.construct(&name, incarnation > 1, make)
+        move || context.report().construct(&name, incarnation > 1, make)
     }
 
     /// If the test has faults, puts server `i` on a new machine. Returns the server's storage.

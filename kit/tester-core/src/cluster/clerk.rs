@@ -18,7 +18,6 @@ pub struct ClerkEnds {
 
 impl ClerkEnds {
     /// Makes disabled ends to these servers.
-    #[doc(hidden)]
     pub fn new(network: &Network, servers: &[Name]) -> Self {
         let (names, ends) = fresh_ends(network, servers);
         ClerkEnds { network: network.clone(), names, ends }

@@ -55,7 +55,6 @@ impl Links {
 
     /// Creates the connections of the server that is starting. If it runs on a machine, they are
     /// cut when the machine fails, which isolates the server's remaining threads.
-    #[doc(hidden)]
     pub fn of_server(network: &Network, late: &LateRequests, faults: Option<&Faults>) -> Self {
         let links = Self::with_late_requests(network, late);
         if let Some(machine) = faults.and_then(Faults::booting) {

@@ -36,7 +36,7 @@ impl<N: Node> Cluster<N> {
         self.log_incident(i, IncidentKind::Disconnect);
         log::info!(target: "TEST", "S{} is cut off", self.server_id(i));
         if self.is_alive(i) {
-            self.context().coverage().record_fault(Kind::Partition, true);
+            self.context().state().coverage().record_fault(Kind::Partition, true);
         }
         self.status.with(|status| status.connected[i] = false);
         for j in 0..self.n() {
@@ -83,7 +83,7 @@ impl<N: Node> Cluster<N> {
     pub fn set_reliable(&self, reliable: bool) {
         log::info!(target: "TEST", "the network is {}reliable", if reliable { "" } else { "un" });
         if !reliable {
-            self.context().coverage().record_lossy_network();
+            self.context().state().coverage().record_lossy_network();
         }
         self.network().set_reliable(reliable);
     }
@@ -98,7 +98,7 @@ impl<N: Node> Cluster<N> {
         let un = if reliable { "" } else { "un" };
         log::info!(target: "TEST", "S{} is {un}reliable", self.server_id(i));
         if !reliable {
-            self.context().coverage().record_lossy_network();
+            self.context().state().coverage().record_lossy_network();
         }
         self.network().set_server_reliable(self.names()[i].clone(), reliable);
     }

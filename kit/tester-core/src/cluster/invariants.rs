@@ -8,18 +8,8 @@ use super::Cluster;
 use super::node::Node;
 use crate::rules::monitor::{ClusterMonitor, Event, ReadView};
 use crate::rules::{Rules, replicas, violations};
-use crate::run::context::Context;
 use crate::run::options::RunOptions;
 use crate::run::sampler::StateForm;
-
-impl Context {
-    /// Compares no replicas in the clusters that the test starts from now on. The comparison
-    /// doubles the cost of a short run. A replay omits it too, so that it fails at the same check.
-    #[doc(hidden)]
-    pub fn skip_replica_check(&self) {
-        self.checks().defer_replica_check();
-    }
-}
 
 impl<N: Node> Cluster<N> {
     /// Checks these invariants from now on. `view` reads a server's state view. Like
@@ -43,12 +33,11 @@ impl<N: Node> Cluster<N> {
 
     /// Adds `name=value` pairs to the servers' states in the report on a run without progress.
     /// `describe` takes them from a server's state view.
-    #[doc(hidden)]
     pub fn describe_views(&self, describe: fn(&N) -> Option<String>) {
         if RunOptions::views_enabled() {
             let nodes = Arc::clone(&self.nodes);
             let first_id = self.server_id(0);
-            self.context().add_view_reader(Box::new(move |id| {
+            self.context().state().servers.add_view_reader(Box::new(move |id| {
                 nodes.with(|nodes| describe(nodes.get(id.checked_sub(first_id)?)?.as_ref()?))
             }));
         }
@@ -56,7 +45,7 @@ impl<N: Node> Cluster<N> {
 
     /// Checks the named invariant: replicas at the same index have the same state.
     pub(super) fn compare_replicas(&self, name: &'static str) {
-        if self.context().checks().defers_replica_check() {
+        if self.context().state().checks().defers_replica_check() {
             return;
         }
         let inspect = self.inspector();
@@ -90,7 +79,7 @@ impl<N: Node> Cluster<N> {
     fn inspector(&self) -> impl Fn(usize, &mut dyn FnMut(&N)) + Send + use<N> {
         let nodes = Arc::clone(&self.nodes);
         let first_id = self.server_id(0);
-        let sampler = self.context().sampler().clone();
+        let sampler = self.context().state().servers.sampler.clone();
         move |i, visit| {
             sampler.sample(StateForm::View, first_id + i, time::peek(), || {
                 nodes.with(|nodes| nodes[i].as_deref().map(visit))

@@ -42,7 +42,7 @@ pub(super) fn wait_until_freed(
     first_id: usize,
     watched: &Shared<Vec<WatchedObject>>,
 ) {
-    let on_leak = context.on_leak().get();
+    let on_leak = context.state().on_leak();
     if on_leak == OnLeak::Ignore {
         return;
     }
@@ -65,7 +65,7 @@ pub(super) fn wait_until_freed(
         return;
     }
     // An earlier fault injection trial has already warned, and waiting again would be slow.
-    if context.trial().with(|trial| trial.has_leaked) {
+    if context.cases().trial.with(|trial| trial.has_leaked) {
         return;
     }
     let earlier = Vec::from_iter(servers.iter().copied().flat_map(threads_of));
@@ -92,8 +92,8 @@ pub(super) fn wait_until_freed(
         crate::raise(finding, message);
     }
     message.extend(finding.hints.iter().map(|hint| format!("\nhint: {hint}")));
-    context.warn_about(Warning::LEAK_SUBJECT.to_owned(), &message);
-    context.ignore_leaks();
+    context.state().warn_about(Warning::LEAK_SUBJECT.to_owned(), &message);
+    context.state().set_on_leak(OnLeak::Ignore);
 }
 
 /// Returns the threads that a server spawned, in any incarnation.

@@ -12,7 +12,8 @@ use crate::run::locks::Shared;
 /// itself, so these are its groups.
 static GROUPS: Shared<Vec<Range<usize>>> = Shared::new(Vec::new());
 
-pub(crate) fn forget_groups() {
+/// Forgets the groups of the previous run.
+pub fn forget_groups() {
     GROUPS.with(Vec::clear);
 }
 
@@ -25,7 +26,7 @@ pub(super) fn add_group(ids: Range<usize>) {
 
 /// Returns a new text for a message of this server, if the test has several groups and the message
 /// begins with the name of a different server.
-pub(crate) fn corrected(message: &str, server: usize) -> Option<String> {
+pub fn corrected(message: &str, server: usize) -> Option<String> {
     let group = GROUPS.with(|groups| match &groups[..] {
         [_] => None,
         all => all.iter().find(|group| group.contains(&server)).cloned(),

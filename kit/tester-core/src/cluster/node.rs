@@ -28,7 +28,6 @@ pub trait Node: Send + Sync + 'static {
 
     /// Calls `listen` with the services when the server is ready, which may be after this call has
     /// returned. Until then, calls to the server fail.
-    #[doc(hidden)]
     fn offer_services(&self, listen: Box<dyn FnOnce(Vec<Service>) + Send>) {
         listen(self.services());
     }
@@ -42,7 +41,6 @@ pub trait Node: Send + Sync + 'static {
     fn is_leader(&self) -> bool;
 
     /// Returns whether this node stands for a server whose constructor has not returned yet.
-    #[doc(hidden)]
     fn is_starting(&self) -> bool {
         false
     }

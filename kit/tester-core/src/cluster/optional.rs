@@ -64,6 +64,7 @@ pub struct Method<'a, F, S>(pub F, pub &'a Arc<S>);
 
 /// A `describe` with the right signature.
 pub trait Describes<Receiver> {
+    /// Calls the method. An empty description counts as none.
     fn describe(self) -> Option<String>;
 }
 
@@ -81,6 +82,7 @@ where
 
 /// A `show_replica` with the right signature.
 pub trait ShowsReplica<'a, Receiver> {
+    /// Calls the method.
     fn show_replica(self, show: Show<'a>);
 }
 
@@ -114,13 +116,15 @@ where
 
 /// A method with any other signature.
 pub trait Ignored {
+    /// Gives no description.
     fn describe(&self) -> Option<String> {
         None
     }
 
+    /// Shows nothing.
     fn show_replica(&self, _: Show<'_>) {}
 
-    #[doc(hidden)]
+    /// Gives no peer.
     fn peer(&self) -> Option<&'static Arc<()>> {
         None
     }
@@ -132,11 +136,13 @@ impl<F, S> Ignored for Method<'_, F, S> {}
 pub struct If<const CONDITION: bool>;
 
 impl If<true> {
+    /// Returns the value.
     pub fn then<T>(value: T) -> T {
         value
     }
 }
 
 impl If<false> {
+    /// Drops the value.
     pub fn then<T>(_: T) {}
 }

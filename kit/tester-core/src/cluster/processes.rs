@@ -17,6 +17,7 @@
 
 mod arguments;
 mod child_main;
+mod memory;
 mod proxies;
 mod socket;
 mod supervisor;
@@ -29,8 +30,7 @@ use labrt::{Cause, Clock, Failure, Run};
 pub use self::arguments::{Argument, Incoming, Outgoing};
 #[doc(hidden)]
 pub use self::child_main::register;
-pub(crate) use self::child_main::serve_if_child;
-#[doc(hidden)]
+pub use self::child_main::serve_if_child;
 pub use self::proxies::is_early_clerk;
 pub use self::proxies::{Portable, serve_node};
 use self::supervisor::Child;
@@ -83,7 +83,7 @@ pub fn needs_threads(reason: &str) {
 
 /// Runs a test body with servers as processes. Rejects a test that starts no server process, unless
 /// it `has_own` processes: it would not test what the user asked for.
-pub(crate) fn run(test: &str, has_own: bool, context: &Context, body: &dyn Fn(&Context)) {
+pub fn run(test: &str, has_own: bool, context: &Context, body: &dyn Fn(&Context)) {
     if cfg!(windows) && !has_own {
         needs_threads(&printing::needs_unix("it"));
     }
@@ -107,7 +107,7 @@ pub(crate) fn require_process(id: usize) {
 }
 
 /// If a child process caused the failure, attributes it to the child's thread and source line.
-pub(crate) fn attribute_failure(run: &mut Run<()>, cause: &Cause) {
+pub fn attribute_failure(run: &mut Run<()>, cause: &Cause) {
     if let Some(ChildDeath(death)) = findings::downcast(cause)
         && let Err(failure) = &mut run.result
     {
@@ -116,7 +116,8 @@ pub(crate) fn attribute_failure(run: &mut Run<()>, cause: &Cause) {
     }
 }
 
-pub(crate) fn kill_all() {
+/// Kills the processes of all servers.
+pub fn kill_all() {
     children().iter().for_each(|child| child.kill());
 }
 

@@ -23,7 +23,7 @@ impl Status {
     }
 
     /// The connected servers, in order.
-    pub fn connected_servers(&self) -> Vec<usize> {
+    pub(crate) fn connected_servers(&self) -> Vec<usize> {
         Self::true_indices(&self.connected)
     }
 

@@ -36,7 +36,7 @@ impl TestNetwork {
         let network = Network::new();
         network.set_reliable(net != Net::Unreliable);
         if net == Net::Unreliable {
-            context.coverage().record_lossy_network();
+            context.state().coverage().record_lossy_network();
         }
         let edits = RunOptions::edits();
         network.limit_calls(edits.max_calls.unwrap_or(u64::MAX));
@@ -46,16 +46,16 @@ impl TestNetwork {
         if net == Net::Sockets {
             network.set_profile(Profile::Sockets);
             // The Go tests with this network have no time limit of their own.
-            context.extend_limit_on_progress();
+            context.progress().extend_limit_on_progress();
         }
         if let Some(faults) = context.faults() {
             faults.attach(&network);
         }
-        if let Some(inbox) = context.interceptor().with(Option::take) {
+        if let Some(inbox) = context.state().interceptor.with(Option::take) {
             network.deliver_manually(inbox);
         }
         let counted = network.clone();
-        context.add_counter(move || Totals {
+        context.state().add_counter(move || Totals {
             rpcs: counted.total_count(),
             bytes: counted.total_bytes(),
             ..Totals::default()
@@ -68,7 +68,9 @@ impl TestNetwork {
         });
         // A server that still runs may hold a clone, with which it makes its ends.
         let left_open = Arc::downgrade(&shared);
-        context.at_end(move || left_open.upgrade().into_iter().for_each(|shared| shared.close()));
+        context
+            .state()
+            .at_end(move || left_open.upgrade().into_iter().for_each(|shared| shared.close()));
         TestNetwork(shared)
     }
 
@@ -106,7 +108,6 @@ impl TestNetwork {
     }
 
     /// The test.
-    #[doc(hidden)]
     pub fn context(&self) -> &Context {
         &self.0.context
     }

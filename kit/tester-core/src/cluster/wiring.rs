@@ -105,7 +105,7 @@ impl Wiring {
     /// each other. Adds this to the fault log of the test.
     pub fn partition(&self, context: &Context, groups: &[&[usize]]) {
         context.log_incident(Incident::partition(groups));
-        context.coverage().record_fault(Kind::Partition, groups.len() > 1);
+        context.state().coverage().record_fault(Kind::Partition, groups.len() > 1);
         let name = |&i: &usize| format!("S{}", self.server_id(i));
         let names = |group: &&[usize]| group.iter().map(name).collect::<Vec<_>>().join(" ");
         let parts: Vec<String> = groups.iter().map(names).collect();

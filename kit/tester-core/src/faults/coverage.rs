@@ -7,11 +7,11 @@ use crate::faults::Kind;
 use crate::run::locks::Shared;
 
 /// Whether each tracked fault and situation occurred.
-pub(crate) type CoverageMap = record::line::Coverage<bool>;
+pub type CoverageMap = record::line::Coverage<bool>;
 
 /// Collects a [`CoverageMap`] without affecting the run. Clones share the map.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Coverage(Arc<Shared<CoverageMap>>);
+pub struct Coverage(Arc<Shared<CoverageMap>>);
 
 impl Coverage {
     /// Records that this kind of fault is possible, and whether it took effect.
@@ -28,12 +28,13 @@ impl Coverage {
         self.0.with(|covered| set_flag(&mut covered.situations, name, happened));
     }
 
-    pub(crate) fn get(&self) -> CoverageMap {
+    pub fn get(&self) -> CoverageMap {
         self.0.get()
     }
 }
 
-pub(crate) fn merge(covered: &mut CoverageMap, other: &CoverageMap) {
+/// Adds what another run has covered.
+pub fn merge_coverage(covered: &mut CoverageMap, other: &CoverageMap) {
     for (ours, theirs) in
         [&mut covered.faults, &mut covered.situations].into_iter().zip(other.parts())
     {

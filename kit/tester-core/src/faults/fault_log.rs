@@ -19,7 +19,6 @@ pub struct Incident {
 
 /// The actions of the tester on servers, and the steps of the test.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[doc(hidden)]
 pub enum IncidentKind {
     /// Starts a server.
     Start(Name),
@@ -36,8 +35,10 @@ pub enum IncidentKind {
     /// Chooses a fault in a randomized fault test.
     Walk(Fault),
     /// Begins a systematically injected fault, which `text` describes.
+    #[expect(missing_docs, reason = "the variant explains its fields")]
     Sweep { name: String, text: String },
     /// Ends such a fault, because the workload has reached a state.
+    #[expect(missing_docs, reason = "the variant explains its fields")]
     Reached { name: String, state: String },
     /// Ends all random faults, or an instantaneous systematic one.
     Heal,
@@ -62,7 +63,7 @@ impl Incident {
 pub const FAULTS: &str = "faults";
 
 /// Counts the faults in a log. The disconnection that accompanies a crash does not count.
-pub(crate) fn count_faults(log: &[Incident]) -> u64 {
+pub fn count_faults(log: &[Incident]) -> u64 {
     let before = [None].into_iter().chain(log.iter().map(|incident| Some(&incident.kind)));
     let is_fault = |(incident, before): &(&Incident, Option<&IncidentKind>)| match &incident.kind {
         IncidentKind::Crash(_) | IncidentKind::Walk(_) | IncidentKind::Sweep { .. } => true,
@@ -85,7 +86,7 @@ pub(super) fn format_recent_faults(log: &[Incident]) -> Vec<String> {
 }
 
 /// Describes the systematically injected faults, and when they ended.
-pub(crate) fn injection_lines(log: &[Incident]) -> Vec<String> {
+pub fn injection_lines(log: &[Incident]) -> Vec<String> {
     let mut lines = Vec::new();
     for Incident { at, kind } in log {
         lines.push(match kind {

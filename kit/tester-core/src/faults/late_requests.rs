@@ -43,7 +43,6 @@ impl LateRequests {
     }
 
     /// Also delays this many of 1000 replies, until the next call of [`set`](Self::set).
-    #[doc(hidden)]
     pub fn delay_replies(&self, per_mille: u64) {
         self.faults.add(Kind::SlowReplies.per_mille(per_mille).up_to(MAX_DELAY), Duration::MAX);
     }

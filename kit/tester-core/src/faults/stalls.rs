@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::time::{self, Duration};
 
 use super::sweep::Point;
@@ -26,7 +26,7 @@ pub(super) struct StallState {
     /// The salt of the latest client pause, and the process that it applies to.
     paused_client: Shared<(u64, usize)>,
     /// The latest stalls, each with its beginning and its length.
-    recent_stalls: Arc<Shared<VecDeque<(Stop, Duration, Duration)>>>,
+    recent_stalls: Arc<Shared<VecDeque<(StallPoint, Duration, Duration)>>>,
 }
 
 impl StallState {
@@ -34,7 +34,7 @@ impl StallState {
     pub(super) fn report_lines(&self) -> impl Fn() -> Vec<String> + use<> {
         let latest = Arc::clone(&self.recent_stalls);
         move || {
-            let line = |(stop, at, time): (Stop, Duration, Duration)| {
+            let line = |(stop, at, time): (StallPoint, Duration, Duration)| {
                 let who = stop.server.map_or("a client".to_owned(), |id| format!("S{id}"));
                 let (file, line) = (printing::with_slashes(stop.site.file()), stop.site.line());
                 format!(
@@ -56,7 +56,7 @@ impl Faults {
             || self.0.witness.with(|watch| watch.is_some());
         let faults = self.clone();
         stall::set(
-            is_needed.then(|| Arc::new(move |stop: &Stop| faults.stall_duration(stop)) as _),
+            is_needed.then(|| Arc::new(move |stop: &StallPoint| faults.stall_duration(stop)) as _),
         );
         let pauses = |active: ActiveFault, id| {
             active.fault.kind == Kind::Pause && active.fault.servers.has(Some(id))
@@ -76,7 +76,7 @@ impl Faults {
         }
     }
 
-    fn stall_duration(&self, stop: &Stop) -> Duration {
+    fn stall_duration(&self, stop: &StallPoint) -> Duration {
         let active = self.active().filter(|active| active.fault.servers.has(stop.server));
         let times = active.filter_map(|active| {
             let fault = active.fault;
@@ -97,12 +97,12 @@ impl Faults {
             Some(time)
         });
         let injected =
-            self.visit_point(Point::Stop(stop)).map(|injection| injection.max_duration());
+            self.visit_point(Point::Thread(stop)).map(|injection| injection.max_duration());
         times.chain(injected).chain(self.watch_stop(stop)).max().unwrap_or_default()
     }
 
     /// Returns whether a pause applies to this thread. Among clients, it takes the first to call.
-    fn is_paused_by(&self, pause: &ActiveFault, stop: &Stop) -> bool {
+    fn is_paused_by(&self, pause: &ActiveFault, stop: &StallPoint) -> bool {
         stop.server.is_some()
             || self.0.stalls.paused_client.with(|paused| {
                 if paused.0 != pause.salt && stop.place.is_none() {
@@ -113,7 +113,7 @@ impl Faults {
     }
 
     /// Keeps a stall for the failure report, and returns its time.
-    fn log_stall(&self, stop: &Stop, time: Duration) -> Duration {
+    fn log_stall(&self, stop: &StallPoint, time: Duration) -> Duration {
         if !labrt::is_framework(stop.site.file()) {
             self.0.stalls.recent_stalls.with(|latest| {
                 latest.retain(|(other, ..)| other.place != stop.place);

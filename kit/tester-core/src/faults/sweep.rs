@@ -74,11 +74,11 @@
 //! The first run that fails is the failure of the test, and its replay command has its faults in
 //! `LAB_EDITS`. With this variable, and in real time, the test makes only one run.
 
-mod injection;
+pub(crate) mod injection;
 mod injection_points;
 pub(super) mod late_copies;
 mod order;
-mod trial;
+pub(crate) mod trial;
 
 use std::cell::RefCell;
 

@@ -4,6 +4,7 @@ use labrpc::Service;
 use labrt::thread::{go, sleep};
 
 use super::*;
+use crate::run::context::RunState;
 use crate::{Cluster, Net, Node, Setup};
 
 /// A server that saves at each request, and calls its peers until it is killed.
@@ -35,8 +36,8 @@ fn call_random_peer(ends: &[ClientEnd]) {
 /// Returns the kinds that took effect in a round of random faults.
 fn injected_kinds(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) -> Vec<String> {
     let run = labrt::run(&labrt::Config { seed, ..labrt::Config::default() }, move || {
-        let context = Context::new(Arc::default());
-        context.begin();
+        let context = RunState::new_context("", Arc::default());
+        context.state().begin();
         Faults::new(&context);
         let cluster =
             Cluster::new(&context, 3, Net::Reliable, |setup| ChattyServer(Arc::new(setup)));
@@ -48,7 +49,7 @@ fn injected_kinds(seed: u64, crashes: Crashes, limit: fn(Walk<'_>) -> Walk<'_>) 
             }
         });
         limit(Walk::new(&context).over(&cluster, crashes)).round(Duration::from_secs(20));
-        context.coverage().get().faults
+        context.state().coverage().get().faults
     });
     run.result
         .unwrap()
@@ -80,14 +81,15 @@ fn excluded_kinds_never_happen() {
 #[test]
 fn a_slow_failure_does_not_reach_the_next_incarnation() {
     let run = labrt::run(&labrt::Config::default(), || {
-        let context = Context::new(Arc::default());
-        context.begin();
+        let context = RunState::new_context("", Arc::default());
+        context.state().begin();
         Faults::new(&context);
         let cluster =
             Cluster::new(&context, 3, Net::Reliable, |setup| ChattyServer(Arc::new(setup)));
         let (clerk, machine) = (cluster.clerk_ends(), cluster.machine(0).unwrap());
-        let stall =
-            |stop: &labrt::stall::Stop| Duration::from_millis(50) * (stop.server == Some(0)).into();
+        let stall = |stop: &labrt::stall::StallPoint| {
+            Duration::from_millis(50) * (stop.server == Some(0)).into()
+        };
         labrt::stall::set(Some(Arc::new(stall)));
         let failing = Arc::clone(&machine);
         labrt::thread::on_behalf_of(Some(0), || go("saver", move || failing.fail()));

@@ -6,12 +6,12 @@
 //! its cluster lose contact with the peer that it has worked with, and restart.
 //!
 //! A *moment* is a message between servers, a save, or a save that the test delays. Each moment of a
-//! command is one [case](crate::scenario::test_cases). The cases are the same run up to their
+//! command is one [case](super::cases::Cases). The cases are the same run up to their
 //! moments, so the moments come from the code under test, whatever its calls are named.
 
 use std::collections::BTreeMap;
 
-use labrt::stall::Stop;
+use labrt::stall::StallPoint;
 use labrt::time::{self, Duration};
 
 use super::fault_log::{Incident, IncidentKind};
@@ -32,7 +32,6 @@ const STEP_INTERVAL: Duration = Duration::from_millis(30);
 const PEER_TIME: Duration = Duration::from_secs(1);
 
 /// Selects the moments of a command. Each count applies to each server, and to each method.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug)]
 pub struct Moments {
     /// How long the command lasts. Its end is always a moment.
@@ -97,12 +96,11 @@ impl Walk<'_> {
     /// `step` runs every 30 ms until the moment, and must not wait for the servers. The moment ends
     /// each fault that includes a server of the witness's cluster. Call this once, in a test with
     /// small cases.
-    #[doc(hidden)]
     pub fn isolate_witness(&self, moments: Moments, mut step: impl FnMut()) -> Parties {
         let scope = self.injection_scope();
         let context = scope.context.clone();
-        let case_stride = context.trial().with(|trial| trial.case_count());
-        let number = context.select_case(MAX_MOMENTS);
+        let case_stride = context.cases().trial.with(|trial| trial.case_count());
+        let number = context.cases().select_case(MAX_MOMENTS);
         let faults = self.faults();
         faults.0.witness.with(|watch| *watch = Some(Watch::new(scope, moments, number)));
         faults.sync_thread_faults();
@@ -114,9 +112,9 @@ impl Walk<'_> {
         }
         if faults.watch(|watch| watch.moments_left.take()).flatten().is_some() {
             // The command has had fewer moments, so its later cases would repeat this one.
-            let case = context.trial().with(|trial| trial.case);
+            let case = context.cases().trial.with(|trial| trial.case);
             for later in 1..MAX_MOMENTS - number {
-                context.omit_case(case + later * case_stride);
+                context.cases().omit_case(case + later * case_stride);
             }
         } else if number + 1 == MAX_MOMENTS {
             context
@@ -144,7 +142,7 @@ impl Faults {
     }
 
     /// Sees a stall point, and returns how long its thread must wait.
-    pub(super) fn watch_stop(&self, stop: &Stop) -> Option<Duration> {
+    pub(super) fn watch_stop(&self, stop: &StallPoint) -> Option<Duration> {
         self.watch(|watch| watch.before_save(stop))?
     }
 
@@ -225,7 +223,7 @@ impl Watch {
         text
     }
 
-    fn before_save(&mut self, stop: &Stop) -> Option<Duration> {
+    fn before_save(&mut self, stop: &StallPoint) -> Option<Duration> {
         let server = stop.server.filter(|&id| stop.is_save && self.cluster_of(id).is_some())?;
         if !self.count(server, Moment::LateSave, self.limits.saves) {
             return None;

@@ -6,13 +6,14 @@
 
 use std::any::Any;
 
-use labrt::steps::What;
+use labrt::steps::ActionKind;
 use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 pub use serde_json::Value as Json;
 
 use super::step::{Blame, Violation, location};
-use super::{Request, Rules, Servers, Step, handbook};
+use super::{Request, Rules, Servers, Step};
+use crate::run::handbook;
 
 /// A long message keeps this many characters at each end, so that the block fits on a screen.
 const HEAD_TAIL_CHARS: usize = 50;
@@ -33,6 +34,7 @@ pub enum Observation<'a, V> {
     /// A handler returns this reply.
     Reply(u32, Json),
     /// A call returns the reply of a peer.
+    #[expect(missing_docs, reason = "the variant explains its fields")]
     Answer { thread: u32, peer: usize, request: Request, reply: Json },
     /// The argument of [`Context::note_for_comparison`](crate::Context::note_for_comparison).
     Note(&'a dyn Any),
@@ -41,8 +43,10 @@ pub enum Observation<'a, V> {
 /// A step that differs from the usual algorithm.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Difference {
-    pub(crate) server: usize,
-    pub(crate) time: Duration,
+    /// The server that made the step.
+    pub server: usize,
+    /// The time of the step.
+    pub time: Duration,
     text: String,
     /// Further lines of the report.
     facts: Vec<String>,
@@ -55,6 +59,7 @@ pub enum Wanted {
     /// The lines that write one of these fields of the view.
     Writers(Vec<String>),
     /// The lines that fill a field of the message that has exactly these fields.
+    #[expect(missing_docs, reason = "the variant explains its fields")]
     Fillers { field: String, fields: Vec<String> },
     /// The first line of this function.
     Function(String),
@@ -62,21 +67,22 @@ pub enum Wanted {
 
 /// The wanted lines, and the source line at which their search begins. Only a report searches,
 /// because parsing the sources takes as long as a short run.
-pub(crate) type Candidates = (String, Wanted);
+pub type Candidates = (String, Wanted);
 
 /// The result of a run's comparison.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Compared {
+pub struct Compared {
     /// What the steps are compared with. `None` if the lab has no comparison.
-    pub(crate) reference: Option<String>,
-    pub(crate) observations: u64,
-    pub(crate) first: Option<Difference>,
+    pub reference: Option<String>,
+    /// The number of observations that were compared.
+    pub observations: u64,
+    /// The earliest difference.
+    pub first: Option<Difference>,
 }
 
 impl<V, M> Rules<V, M> {
     /// Sets the comparison with a `reference`, such as "Figure 2". Only a replay calls `compare`,
     /// until it returns a difference or the checks of the rules end. It sees a step before the rules.
-    #[doc(hidden)]
     pub fn compare(
         self,
         reference: &'static str,
@@ -93,13 +99,15 @@ impl<V, M> Rules<V, M> {
 impl<V> Observation<'_, V> {
     /// Describes the message that the calling thread has just received or sent, if it is between
     /// two servers. `first_id` is the id of server 0.
-    pub(super) fn of_message(thread: u32, what: What, first_id: usize) -> Option<Self> {
+    pub(super) fn of_message(thread: u32, what: ActionKind, first_id: usize) -> Option<Self> {
         let parse = |reply: labrpc::Payload| reply.content()?.parse().ok();
         Some(match what {
-            What::GetRequest => {
+            ActionKind::GetRequest => {
                 Self::Request(thread, Request::new(&labrpc::handled_request()?, first_id, None)?)
             }
-            What::Reply => Self::Reply(thread, parse(labrpc::sent_reply()?).unwrap_or_default()),
+            ActionKind::Reply => {
+                Self::Reply(thread, parse(labrpc::sent_reply()?).unwrap_or_default())
+            }
             _ => {
                 let (peer, request, reply) = labrpc::take_answered_call()?;
                 Self::Answer {
@@ -153,14 +161,15 @@ impl Difference {
     }
 
     /// Returns the sentence, and then the further facts.
-    pub(crate) fn lines(&self) -> Vec<String> {
+    pub fn lines(&self) -> Vec<String> {
         let seconds = self.time.as_secs_f64();
         let mut lines = vec![format!("at {seconds:.3} s, S{} {}", self.server, self.text)];
         lines.extend_from_slice(&self.facts);
         lines
     }
 
-    pub(crate) fn candidates(&self) -> Option<&Candidates> {
+    /// Returns the source lines that may have caused the difference.
+    pub fn candidates(&self) -> Option<&Candidates> {
         self.wanted.as_deref()
     }
 }

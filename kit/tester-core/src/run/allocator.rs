@@ -28,14 +28,14 @@ thread_local! {
 }
 
 /// Begins to count a new run. A run has its own threads, so the calling thread stays outside.
-pub(crate) fn begin_run() {
+pub fn begin_run() {
     IS_OUTSIDE_RUN.set(true);
     CURRENT_RUN.fetch_add(1, Relaxed);
     RUN_BYTES.store(0, Relaxed);
 }
 
 /// Calls `work` without charging its allocations to a run. It must perform no labrt operation.
-pub(crate) fn outside_run(work: impl FnOnce()) {
+pub fn outside_run(work: impl FnOnce()) {
     let was_outside = IS_OUTSIDE_RUN.replace(true);
     work();
     IS_OUTSIDE_RUN.set(was_outside);
@@ -48,7 +48,7 @@ pub(crate) fn run_bytes() -> Option<usize> {
 }
 
 /// Returns the number of bytes on the heap, if the program has a [`CountingAllocator`].
-pub(crate) fn live_bytes() -> usize {
+pub fn live_bytes() -> usize {
     LIVE_BYTES.load(Relaxed)
 }
 

@@ -62,6 +62,11 @@ pub fn note_change() {
     trace::note(Change {}, String::new);
 }
 
+/// Returns whether the event comes from [`note_change`].
+pub fn is_change(event: &trace::Event) -> bool {
+    event.kind.name() == <Change as trace::Declared>::KIND.name()
+}
+
 /// Adds a result to the thread's latest [action](note_action).
 pub fn note_result(text: impl FnOnce() -> String) {
     trace::note(Ending {}, text);
@@ -79,7 +84,6 @@ pub fn note_operation(text: impl FnOnce() -> String) {
 
 /// Traces a call into the code under test that is not a client operation. `text` returns
 /// `function(arguments)`. If the call hangs or has no effect, the report begins with it.
-#[doc(hidden)]
 pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> T {
     trace::note(Enter {}, text);
     let result = call();
@@ -88,7 +92,6 @@ pub fn note_call<T>(text: impl FnOnce() -> String, call: impl FnOnce() -> T) -> 
 }
 
 /// Like [`note_call`], but a search also finds the result.
-#[doc(hidden)]
 pub fn trace_call<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOnce() -> T) -> T {
     let result = note_call(&text, call);
     note_detail(|| format!("{} ⇒ {result:?}", text()));
@@ -96,7 +99,6 @@ pub fn trace_call<T: std::fmt::Debug>(text: impl Fn() -> String, call: impl FnOn
 }
 
 /// Runs `work`, whose calls have this name in reports in place of the thread's.
-#[doc(hidden)]
 pub fn note_caller<T>(name: &str, work: impl FnOnce() -> T) -> T {
     trace::note(Caller {}, || name.to_owned());
     let result = work();
@@ -105,7 +107,6 @@ pub fn note_caller<T>(name: &str, work: impl FnOnce() -> T) -> T {
 }
 
 /// Adds a line that a search can find, but that a report never selects.
-#[doc(hidden)]
 pub fn note_detail(text: impl FnOnce() -> String) {
     trace::note(Detail {}, text);
 }
@@ -120,7 +121,7 @@ pub fn note_access(context: &Context, key: &str, value: Option<&str>) {
     let access = Access { key_bytes: key.len(), is_write: value.is_some() };
     trace::note(access, || [key, value.unwrap_or_default()].concat());
     if trace::is_recorded()
-        && let Some(shard_of) = context.shard_of()
+        && let Some(shard_of) = context.report().shard_of.get()
     {
         trace::note(Shard { shard: shard_of(key) }, String::new);
     }
@@ -142,17 +143,4 @@ pub fn note_without_key<T: std::fmt::Debug>(
 /// Records that the service rejected the thread's write.
 pub fn note_rejection() {
     trace::note(Rejected {}, String::new);
-}
-
-impl Context {
-    /// Lets trace summaries show the state of a server outside a [`Cluster`](crate::Cluster). Its
-    /// threads run [on behalf of](labrt::thread::on_behalf_of) the id `server`. `describe` is like
-    /// [`Node::describe`](crate::Node::describe).
-    pub fn describe_server(
-        &self,
-        server: usize,
-        describe: impl Fn() -> Option<String> + Send + Sync + 'static,
-    ) {
-        self.add_state_reader(Box::new(move |id| (id == server).then(&describe)?));
-    }
 }

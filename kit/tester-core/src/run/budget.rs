@@ -9,14 +9,15 @@ use crate::run::locks::Once;
 
 /// An allowance that reads consume. Clones share the time at which it first ran out.
 #[derive(Clone, Default)]
-pub(crate) struct Budget {
+pub struct Budget {
     granted: usize,
     spent: usize,
     exhausted_at: Arc<Once<Duration>>,
 }
 
 impl Budget {
-    pub(crate) fn new(amount: usize) -> Self {
+    /// Returns a budget of which nothing is spent.
+    pub fn new(amount: usize) -> Self {
         Budget { granted: amount, ..Budget::default() }
     }
 
@@ -24,7 +25,8 @@ impl Budget {
         self.granted += amount;
     }
 
-    pub(crate) fn spend(&mut self, amount: usize) {
+    /// Consumes part of the budget.
+    pub fn spend(&mut self, amount: usize) {
         self.spent += amount;
     }
 
@@ -37,7 +39,7 @@ impl Budget {
     }
 
     /// Returns whether this much is left.
-    pub(crate) fn allows(&self, cost: usize, now: impl FnOnce() -> Duration) -> bool {
+    pub fn allows(&self, cost: usize, now: impl FnOnce() -> Duration) -> bool {
         if cost > self.remaining() {
             self.exhausted_at.get_or_init(now);
         }

@@ -29,19 +29,19 @@ const POLL_INTERVAL: Duration = Duration::from_micros(200);
 static PRINT_LOCK: RunLock = RunLock::new();
 
 /// Prints whole lines to stderr, bypassing libtest's capture.
-pub(crate) fn print(lines: impl AsRef<[u8]>) {
+pub fn print(lines: impl AsRef<[u8]>) {
     print_raw(&printing::escaped_lines(&lines));
 }
 
 /// Like [`print()`], but wraps the first line. The other lines may be commands.
-pub(crate) fn print_wrapped(text: impl AsRef<[u8]>) {
+pub fn print_wrapped(text: impl AsRef<[u8]>) {
     let text = printing::escaped_lines(&text);
     let (first, rest) = text.split_once('\n').unwrap_or((&text, ""));
     print_raw(&(printing::wrap(first, printing::columns()) + rest));
 }
 
 /// Prints lines that are escaped already, and may have colours.
-pub(crate) fn print_raw(lines: &str) {
+pub fn print_raw(lines: &str) {
     let _guard = PRINT_LOCK.lock();
     let _pause = labrt::outside(|| lock_stdout_when_idle(OsThread::main(), LOCK_TIMEOUT));
     printing::raw_to_stderr(lines);
@@ -95,7 +95,7 @@ mod tests {
 
     #[test]
     fn prints_even_if_stdout_stays_locked() {
-        let Some(output) = crate::ChildTest::new().run(|| {
+        let Some(output) = tester::ChildTest::new().run(|| {
             let _stdout = std::io::stdout().lock();
             print("the report\n");
         }) else {

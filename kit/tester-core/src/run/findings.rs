@@ -94,7 +94,7 @@ pub fn raise(finding: Finding, message: String) -> ! {
 }
 
 /// Returns the tester's own value in a cause, if it has this type.
-pub(crate) fn downcast<T: 'static>(cause: &Cause) -> Option<&T> {
+pub fn downcast<T: 'static>(cause: &Cause) -> Option<&T> {
     match cause {
         Cause::Own(value) => value.downcast_ref(),
         _ => None,
@@ -102,7 +102,7 @@ pub(crate) fn downcast<T: 'static>(cause: &Cause) -> Option<&T> {
 }
 
 /// Returns the finding of a failure that labrt has reported.
-pub(crate) fn from_cause(failure: &Failure, cause: &Cause) -> Finding {
+pub fn from_cause(failure: &Failure, cause: &Cause) -> Finding {
     match cause {
         Cause::Deadlock(threads) => with_waiters(FailureKind::Deadlock, threads),
         Cause::TimeLimit(threads) => with_waiters(FailureKind::TimeLimit, threads),
@@ -122,7 +122,7 @@ pub(crate) fn with_waiters(kind: FailureKind, threads: &[Waiter]) -> Finding {
 }
 
 /// Returns the finding of a plain panic. One in a folder `tests` is an assertion of the test.
-pub(crate) fn from_panic(failure: &Failure) -> Finding {
+pub fn from_panic(failure: &Failure) -> Finding {
     let place = failure.location.as_deref().unwrap_or_default();
     let folder_of_code = place.split(['/', '\\']).rfind(|name| ["src", "tests"].contains(name));
     match failure.todo() {
@@ -131,6 +131,3 @@ pub(crate) fn from_panic(failure: &Failure) -> Finding {
         None => Finding::new(FailureKind::Panic),
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -11,7 +11,7 @@
 use real_parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// A value that is set once, without a labrt operation.
-pub(crate) type Once<T> = std::sync::OnceLock<T>;
+pub type Once<T> = std::sync::OnceLock<T>;
 
 /// A value behind a plain lock, whose holder must perform no labrt operation.
 #[derive(Debug, Default)]
@@ -36,31 +36,33 @@ impl<T: Clone> Shared<T> {
     }
 
     /// Returns a copy of the value, unless another thread uses it.
-    pub(crate) fn try_get(&self) -> Option<T> {
+    pub fn try_get(&self) -> Option<T> {
         Some(self.0.try_lock()?.clone())
     }
 }
 
 /// Serializes whole runs. A failed run does not poison the lock.
-pub(crate) struct RunLock(RwLock<()>);
+#[derive(Default)]
+pub struct RunLock(RwLock<()>);
 
 impl RunLock {
-    pub(crate) const fn new() -> Self {
+    /// Returns a lock that is free.
+    pub const fn new() -> Self {
         RunLock(RwLock::new(()))
     }
 
     /// Acquires the lock exclusively.
-    pub(crate) fn lock(&self) -> RwLockWriteGuard<'_, ()> {
+    pub fn lock(&self) -> RwLockWriteGuard<'_, ()> {
         self.0.write()
     }
 
     /// Like [`Self::lock_shared`], but yields to a waiting exclusive locker.
-    pub(crate) fn lock_shared_fair(&self) -> RwLockReadGuard<'_, ()> {
+    pub fn lock_shared_fair(&self) -> RwLockReadGuard<'_, ()> {
         self.0.read()
     }
 
     /// Acquires shared access ahead of waiting exclusive lockers, so that more runs overlap.
-    pub(crate) fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
+    pub fn lock_shared(&self) -> RwLockReadGuard<'_, ()> {
         self.0.read_recursive()
     }
 }

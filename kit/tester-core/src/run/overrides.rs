@@ -16,10 +16,11 @@ use crate::run::options::RunOptions;
 use crate::run::size_limits::Amount;
 
 /// Ends a run early without failing it. The history so far is still checked.
-pub(crate) struct EarlyEnd;
+pub struct EarlyEnd;
 
 impl EarlyEnd {
-    pub(crate) fn raise(self) -> ! {
+    /// Ends the run.
+    pub fn raise(self) -> ! {
         Cause::Own(Arc::new(self)).raise("the run has ended early".to_owned())
     }
 }
@@ -28,18 +29,18 @@ impl EarlyEnd {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Edits {
     /// The value of the variable.
-    pub(crate) text: String,
+    pub text: String,
     /// See [`labrt::fork`].
-    pub(crate) reseed_points: Vec<(Duration, u64)>,
+    pub reseed_points: Vec<(Duration, u64)>,
     pub(crate) skipped_faults: Vec<u64>,
     /// Whether a bundle needs only the trace summary, which saves a replay.
-    pub(crate) is_summary_only: bool,
+    pub is_summary_only: bool,
     /// Whether systematic fault injection runs all its trials despite the edits.
     pub(crate) runs_all_trials: bool,
     /// The faults to inject into the workload.
     pub(crate) faults: Vec<Injection>,
     /// Which case to run, in a test that has several.
-    pub(crate) case: Option<usize>,
+    pub case: Option<usize>,
     /// Whether an unreliable network only delays messages.
     pub(crate) is_lossless: bool,
     /// The largest numbers of servers, clients and operations.
@@ -52,9 +53,10 @@ pub struct Edits {
     pub stop: Option<Duration>,
     /// A shrinking attempt stops after this many calls.
     pub(crate) max_calls: Option<u64>,
-    pub(crate) record_states_from: Option<Duration>,
+    /// From this time on, a replay reads the states of the servers.
+    pub record_states_from: Option<Duration>,
     /// The low bits of the run's trace hash when `lab explain` found it.
-    pub(crate) expected_hash: Option<u32>,
+    pub expected_hash: Option<u32>,
 }
 
 impl Context {
@@ -104,11 +106,11 @@ impl Edits {
     /// Returns whether shrinking left only single servers, which completed no operation. Such a
     /// failure is ignored: many Raft implementations do nothing without peers, which would look
     /// like any other lack of progress.
-    pub(crate) fn is_stuck_without_peers(&self, context: &Context) -> bool {
+    pub fn is_stuck_without_peers(&self, context: &Context) -> bool {
         self.stop.is_some()
             && self.limits.get(&Amount::Servers) == Some(&NonZeroUsize::MIN)
-            && context.totals().is_some_and(|totals| totals.peers == 1)
-            && context.ops() == 0
+            && context.state().totals().is_some_and(|totals| totals.peers == 1)
+            && context.progress().ops() == 0
     }
 
     /// Returns only if the client may begin a recorded call. Otherwise ends the run once no call is

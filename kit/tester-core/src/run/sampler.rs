@@ -14,7 +14,7 @@ use crate::run::locks::{Once, Shared};
 
 /// The form in which a server shows its state.
 #[derive(Clone, Copy)]
-pub(crate) enum StateForm {
+pub enum StateForm {
     /// A value for invariant checks.
     View,
     /// Text for the trace summary.
@@ -23,7 +23,7 @@ pub(crate) enum StateForm {
 
 /// The sampler of a run. Clones refer to the same one, and do not keep the run alive.
 #[derive(Clone, Default)]
-pub(crate) struct Sampler(Arc<MissedStates>);
+pub struct Sampler(Arc<MissedStates>);
 
 #[derive(Default)]
 struct MissedStates {
@@ -35,7 +35,7 @@ struct MissedStates {
 impl Sampler {
     /// Calls `read` without any effect on the run. Returns `None` if the server shows nothing, is
     /// locked, or panics.
-    pub(crate) fn sample<T>(
+    pub fn sample<T>(
         &self,
         form: StateForm,
         server: usize,
@@ -63,17 +63,14 @@ impl Sampler {
         });
     }
 
-    pub(crate) fn first_panic(&self, form: StateForm) -> Option<&String> {
+    /// Returns the first panic during a read of this kind of state.
+    pub fn first_panic(&self, form: StateForm) -> Option<&String> {
         self.0.panics[form as usize].get()
     }
 
     /// Adds the budget of a reader. Returns a text for the report, which is empty until the budget
     /// has run out.
-    pub(crate) fn add_budget(
-        &self,
-        budget: &Budget,
-        effect: &'static str,
-    ) -> impl Fn() -> String + use<> {
+    pub fn add_budget(&self, budget: &Budget, effect: &'static str) -> impl Fn() -> String + use<> {
         let budget = budget.clone();
         self.0.budgets.with(|all| all.push(budget.clone()));
         move || match budget.exhausted_at().as_ref().map(Duration::as_secs_f64) {
@@ -82,7 +79,8 @@ impl Sampler {
         }
     }
 
-    pub(crate) fn any_budget_spent(&self) -> bool {
+    /// Returns whether reading has stopped somewhere, because it cost too much.
+    pub fn any_budget_spent(&self) -> bool {
         self.0.budgets.with(|all| all.iter().any(|budget| budget.exhausted_at().is_some()))
     }
 }

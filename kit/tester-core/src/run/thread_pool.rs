@@ -11,7 +11,7 @@ type Job = Box<dyn FnOnce() + Send>;
 static IDLE_THREADS: Shared<Vec<Sender<Job>>> = Shared::new(Vec::new());
 
 /// Starts a job at once. Returns `None` if the system cannot start a thread.
-pub(crate) fn spawn(job: Job) -> Option<()> {
+pub fn spawn(job: Job) -> Option<()> {
     IDLE_THREADS.with(Vec::pop).or_else(new_thread)?.send(job).ok()
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::{Diagnosis, closest_by_prefix};
-use crate::journal::What;
+use crate::journal::Event;
 use crate::outputs::{counted, ranges};
 use crate::rule;
 use crate::tasks::{Task, Tasks};
@@ -21,7 +21,7 @@ impl Tasks<'_> {
     /// Finds a call of Map whose file name or content length matches no input.
     pub(super) fn find_bad_map_call(&self) -> Option<Diagnosis> {
         for (index, step) in self.steps.iter().enumerate() {
-            let What::Maps(name, bytes) = &step.what else { continue };
+            let Event::Maps(name, bytes) = &step.what else { continue };
             let wrong = match self.input_index(name).map(|input| &self.journal.inputs[input]) {
                 None => format!("the name {}, which is not that of an input", quoted(name)),
                 Some((own, _)) if own != name => format!("the name {name:?}, and not {own:?}"),
@@ -39,7 +39,7 @@ impl Tasks<'_> {
         let may_be_old = !self.are_files_known && self.has_earlier_job();
         let suspect = if may_be_old { rule::EARLIER_JOB } else { rule::ANY_STRINGS };
         for (index, step) in self.steps.iter().enumerate().filter(|_| self.are_values_known) {
-            let What::Reduces(key, values) = &step.what else { continue };
+            let Event::Reduces(key, values) = &step.what else { continue };
             let called = |rest| {
                 self.actor_error(index, &format!("called Reduce for the key {}{rest}", quoted(key)))
             };
@@ -75,7 +75,7 @@ impl Tasks<'_> {
         let mut calls = 0;
         let mut partitions = BTreeSet::new();
         for step in &steps {
-            let What::Reduces(other, _) = &self.steps[*step].what else { continue };
+            let Event::Reduces(other, _) = &self.steps[*step].what else { continue };
             partitions.insert(self.partition(other));
             calls += usize::from(other == key);
         }

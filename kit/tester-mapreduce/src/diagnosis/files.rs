@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Diagnosis, closest_by_prefix};
-use crate::journal::{Step, Verb, What, Who};
+use crate::journal::{Actor, Event, FileOp, Step};
 use crate::outputs::{counted, output_names};
 use crate::rule::{self, Rule};
 use crate::tasks::{Task, Tasks};
@@ -22,7 +22,7 @@ impl Tasks<'_> {
 
     /// Adds the step that broke a rule to a diagnosis. Any step of an earlier job breaks rule 9.
     fn blame(&self, error: Diagnosis, blamed_step: usize, rule: Rule) -> Diagnosis {
-        let is_old = self.steps[blamed_step].who == Who::EarlierJob;
+        let is_old = self.steps[blamed_step].who == Actor::EarlierJob;
         let rule = if is_old { rule::EARLIER_JOB } else { rule };
         let text = format!("{}:\n{}", error.text, self.describe_op(blamed_step));
         let task = error.task.or(self.task_at(self.steps[blamed_step].who, blamed_step));
@@ -36,19 +36,19 @@ impl Tasks<'_> {
             let Some((verb, file)) = step.file() else { continue };
             let openings = by_inode.entry(file.inode).or_default();
             match verb {
-                Verb::Creates | Verb::Extends => {
+                FileOp::Creates | FileOp::Extends => {
                     // A running writer may keep writing into the truncated file.
-                    if *verb == Verb::Creates {
+                    if *verb == FileOp::Creates {
                         openings.retain(|it| !it.is_closed && self.writes_later(it.step, index));
                     }
                     openings.push(OpenForWrite { step: index, is_closed: false });
                 }
-                Verb::Closes => {
+                FileOp::Closes => {
                     for opening in openings {
                         opening.is_closed |= self.steps[opening.step].who == step.who;
                     }
                 }
-                Verb::Reads(bytes)
+                FileOp::Reads(bytes)
                     if self.are_files_known && self.input_index(&file.name).is_none() =>
                 {
                     if let Some(error) = self.check_read(index, &file.name, *bytes, openings) {
@@ -83,7 +83,7 @@ impl Tasks<'_> {
                 .then(|| read(", which this job had not written").rule(rule::EARLIER_JOB));
         };
         for opening in opens {
-            let Step { who, what: What::File(_, file), .. } = &self.steps[opening.step] else {
+            let Step { who, what: Event::File(_, file), .. } = &self.steps[opening.step] else {
                 continue;
             };
             // A writer may keep a finished file open while it reports.
@@ -117,25 +117,25 @@ impl Tasks<'_> {
         let inode = self.steps[read].file()?.1.inode;
         let last = self.journal.last(read, |step| {
             let Some((verb, file)) = step.file() else { return false };
-            let is_old_change = step.who == Who::EarlierJob && step.changed().is_some();
-            file.inode == inode && (is_old_change || *verb == Verb::Creates)
+            let is_old_change = step.who == Actor::EarlierJob && step.changed().is_some();
+            file.inode == inode && (is_old_change || *verb == FileOp::Creates)
         })?;
-        (self.steps[last].who == Who::EarlierJob).then_some(last)
+        (self.steps[last].who == Actor::EarlierJob).then_some(last)
     }
 
     /// Returns whether the process that opened a file at step `opening` writes it after `after`.
     fn writes_later(&self, opening: usize, after: usize) -> bool {
         let inode = |step: &Step| Some((step.who, step.file()?.1.inode));
         let next = self.journal.next(after, |step| inode(step) == inode(&self.steps[opening]));
-        matches!(next.and_then(|next| self.steps[next].file()), Some((Verb::Writes, _)))
+        matches!(next.and_then(|next| self.steps[next].file()), Some((FileOp::Writes, _)))
     }
 
     /// If a worker has panicked, names the last file that it read in its task, and the file's writer.
     pub(crate) fn describe_read_before_panic(&self) -> Option<String> {
         let panic = self.journal.panic()?;
-        let who @ Who::Worker(_) = self.steps[panic].who else { return None };
+        let who @ Actor::Worker(_) = self.steps[panic].who else { return None };
         let steps = self.steps_between_rpcs(who, panic);
-        let is_read = |it: &&usize| matches!(self.steps[**it].file(), Some((Verb::Reads(_), _)));
+        let is_read = |it: &&usize| matches!(self.steps[**it].file(), Some((FileOp::Reads(_), _)));
         let index = steps.iter().rfind(is_read);
         if let Some((name, at)) = self.journal.opened_folders.get(&who)
             && at > index.or(steps.first())?
@@ -147,7 +147,7 @@ impl Tasks<'_> {
         let (_, file) = read.file()?;
         // The writer may have used a temporary name.
         let write = self.journal.last(index, |step| {
-            matches!(step.file(), Some((Verb::Creates | Verb::Writes, it)) if it.inode == file.inode)
+            matches!(step.file(), Some((FileOp::Creates | FileOp::Writes, it)) if it.inode == file.inode)
         });
         let writer = match (self.journal.app_files.get(&file.name), write) {
             (Some(worker), _) => format!("the test's Map or Reduce function, in {worker}"),
@@ -167,8 +167,8 @@ impl Tasks<'_> {
         let mut files = Vec::new();
         for step in steps {
             match self.steps[*step].file() {
-                Some((Verb::Reads(_), file)) => files.push(file.name.clone()),
-                Some((Verb::Misses, file)) => files.push(format!("{} (not found)", file.name)),
+                Some((FileOp::Reads(_), file)) => files.push(file.name.clone()),
+                Some((FileOp::Misses, file)) => files.push(format!("{} (not found)", file.name)),
                 _ => {}
             }
         }
@@ -185,7 +185,7 @@ impl Tasks<'_> {
     pub(super) fn find_reads_of_one_map(&self, steps: &[usize]) -> Option<String> {
         let mut names = BTreeMap::<Task, BTreeSet<&str>>::new();
         for &step in steps {
-            let Some((Verb::Reads(_), file)) = self.steps[step].file() else { continue };
+            let Some((FileOp::Reads(_), file)) = self.steps[step].file() else { continue };
             let made = self.journal.last(step, |it| it.made() == Some(&file.name));
             if let Some(task) = made.and_then(|made| self.task_at(self.steps[made].who, made)) {
                 names.entry(task).or_default().insert(&file.name);
@@ -198,33 +198,35 @@ impl Tasks<'_> {
     /// Explains why one of these steps did not find a file. A process may probe for a file on
     /// purpose, so a diagnosis that cites a rule takes precedence.
     pub(super) fn explain_not_found(&self, steps: &[usize]) -> Option<Diagnosis> {
-        let is_mapping = steps.iter().any(|&step| matches!(self.steps[step].what, What::Maps(..)));
+        let is_mapping = steps.iter().any(|&step| matches!(self.steps[step].what, Event::Maps(..)));
         let mut unexplained = None;
         for &index in steps {
-            let Some((Verb::Misses, file)) = self.steps[index].file() else { continue };
+            let Some((FileOp::Misses, file)) = self.steps[index].file() else { continue };
             let missed = self.actor_error(index, &format!("did not find {}", file.name));
             let takes_away = |step: &Step| match step.file() {
-                Some((Verb::Removes, removed)) => removed.name == file.name,
-                Some((Verb::Renames(old), _)) => *old == file.name,
+                Some((FileOp::Removes, removed)) => removed.name == file.name,
+                Some((FileOp::Renames(old), _)) => *old == file.name,
                 _ => false,
             };
             if let Some(removal) = self.journal.last(index, takes_away) {
                 let error = self.blame(missed, removal, rule::KEEP_FILES);
-                let is_removed = matches!(self.steps[removal].file(), Some((Verb::Removes, _)));
+                let is_removed = matches!(self.steps[removal].file(), Some((FileOp::Removes, _)));
                 let hint = self.dropped_file_hint(removal);
                 return Some(match [self.steps[index].who, self.steps[removal].who] {
                     // The coordinator has handled two reports of one task.
-                    [Who::Coordinator, Who::Coordinator] => {
+                    [Actor::Coordinator, Actor::Coordinator] => {
                         error.rule(rule::ONE_ATTEMPT).hint_only()
                     }
-                    [Who::Coordinator, Who::Worker(_)] => Diagnosis { rule: None, hint, ..error },
+                    [Actor::Coordinator, Actor::Worker(_)] => {
+                        Diagnosis { rule: None, hint, ..error }
+                    }
                     _ if is_removed => Diagnosis { hint, ..error },
                     // A rename may have taken a temporary name that two attempts share.
                     _ => error.hint_only(),
                 });
             }
             if !is_mapping
-                && self.steps[index].who != Who::Coordinator
+                && self.steps[index].who != Actor::Coordinator
                 && self.input_index(&file.name).is_none()
             {
                 if let Some(map) = self.unfinished(self.maps(), index) {
@@ -261,8 +263,8 @@ impl Tasks<'_> {
     pub(super) fn find_removed_input(&self) -> Option<Diagnosis> {
         let Diagnosis { step: end, task, .. } = self.find_unreported_output()?;
         for (removal, step) in self.steps.iter().enumerate() {
-            let Some((Verb::Removes, removed)) = step.file() else { continue };
-            let misses = |it: &Step| matches!(it.file(), Some((Verb::Misses, file)) if file.name == removed.name);
+            let Some((FileOp::Removes, removed)) = step.file() else { continue };
+            let misses = |it: &Step| matches!(it.file(), Some((FileOp::Misses, file)) if file.name == removed.name);
             if let Some(miss) = self.journal.next(removal, misses).filter(|miss| *miss < end) {
                 let action = format!("did not find {}", removed.name);
                 return Some(self.blame(
@@ -281,13 +283,13 @@ impl Tasks<'_> {
             let Some(report) = attempt.report else { continue };
             let is_own = |step: &Step| {
                 step.who == attempt.worker
-                    && (step.file().is_some_and(|(verb, _)| *verb != Verb::Closes)
+                    && (step.file().is_some_and(|(verb, _)| *verb != FileOp::Closes)
                         || step.call().is_some())
             };
             // A reply may bring the next task, which begins with a read.
             let next = self.journal.next(report + 1, is_own);
             if let Some(next) = next
-                && matches!(self.steps[next].file(), Some((Verb::Renames(_) | Verb::Writes, _)))
+                && matches!(self.steps[next].file(), Some((FileOp::Renames(_) | FileOp::Writes, _)))
             {
                 let action =
                     format!("reported {} before its files were ready", self.name(attempt.task));

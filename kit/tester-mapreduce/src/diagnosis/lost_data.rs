@@ -2,7 +2,7 @@
 
 use super::Diagnosis;
 use super::app_calls::quoted;
-use crate::journal::{Step, Verb, What};
+use crate::journal::{Event, FileOp, Step};
 use crate::tasks::{Tasks, base_name};
 
 pub(super) const DROPPED_FILE_HINT: &str =
@@ -15,11 +15,11 @@ impl Tasks<'_> {
         let mut ops = Vec::new();
         for (index, step) in self.steps.iter().enumerate().skip(start + 1) {
             match step.file() {
-                Some((Verb::Renames(old), file)) if old == name => {
+                Some((FileOp::Renames(old), file)) if old == name => {
                     name = &file.name;
                     ops.push(index);
                 }
-                Some((Verb::Writes, _)) => {}
+                Some((FileOp::Writes, _)) => {}
                 _ if step.changed() == Some(name) => return [ops, vec![index]].concat(),
                 _ => {}
             }
@@ -30,7 +30,7 @@ impl Tasks<'_> {
     /// Returns a hint if a process removes a file that it has made with the crate `tempfile`.
     pub(super) fn dropped_file_hint(&self, removal: usize) -> Option<String> {
         let step = &self.steps[removal];
-        let Some((Verb::Removes, file)) = step.file() else { return None };
+        let Some((FileOp::Removes, file)) = step.file() else { return None };
         let made = self.journal.last(removal, |it| it.made() == Some(&file.name))?;
         let is_dropped =
             self.steps[made].who == step.who && base_name(&file.name).starts_with(".tmp");
@@ -42,7 +42,7 @@ impl Tasks<'_> {
         error.text += &format!("\n{}", self.describe_op(start));
         for op in self.later_ops(start) {
             error.text += &format!("\n{}", self.describe_op(op));
-            if matches!(self.steps[op].file(), Some((Verb::Creates, _))) {
+            if matches!(self.steps[op].file(), Some((FileOp::Creates, _))) {
                 error.text += " again, which emptied it";
             }
             error.hint = error.hint.or(self.dropped_file_hint(op));
@@ -60,7 +60,7 @@ impl Tasks<'_> {
         let attempt =
             self.attempts.iter().find(|it| it.report.is_some() && it.keys.contains(key))?;
         let reduces = |it: &Step| {
-            it.who == attempt.worker && matches!(&it.what, What::Reduces(own, _) if own == key)
+            it.who == attempt.worker && matches!(&it.what, Event::Reduces(own, _) if own == key)
         };
         let reduce = self.journal.next(attempt.start, reduces)?;
         let text = format!(
@@ -71,7 +71,7 @@ impl Tasks<'_> {
         let error = Diagnosis::new(self.end_of_job()?.0, text);
         // The journal has only some writes of an unbuffered file, so the last may precede Reduce.
         let mut writes = self.steps_between_rpcs(attempt.worker, reduce);
-        writes.retain(|&it| matches!(self.steps[it].file(), Some((Verb::Writes, _))));
+        writes.retain(|&it| matches!(self.steps[it].file(), Some((FileOp::Writes, _))));
         Some(match writes.iter().find(|&&it| it > reduce).or(writes.last()) {
             Some(&write) => self.follow_file(error, write),
             None => error,
@@ -81,7 +81,7 @@ impl Tasks<'_> {
     /// Finds a map task that has dropped all of its temporary files.
     pub(super) fn find_dropped_map_files(&self) -> Option<Diagnosis> {
         // A task can keep a file in an unseen way, such as a link. Then a later task may read it.
-        let reads_own_file = |step: &Step| matches!(step.file(), Some((Verb::Reads(_), file)) if self.input_index(&file.name).is_none());
+        let reads_own_file = |step: &Step| matches!(step.file(), Some((FileOp::Reads(_), file)) if self.input_index(&file.name).is_none());
         if self.has_reduced() || self.steps.iter().any(reads_own_file) {
             return None;
         }

@@ -2,7 +2,7 @@
 
 use super::Diagnosis;
 use crate::job::DONE_POLL_INTERVAL;
-use crate::journal::{Ending, Step, What, Who};
+use crate::journal::{Actor, Ending, Event, Step};
 use crate::outputs::output_names;
 use crate::rule::{self, Rule};
 use crate::tasks::{Attempt, Task, Tasks};
@@ -64,7 +64,7 @@ impl Tasks<'_> {
     /// Returns the step at which the job counted as done.
     pub(super) fn end_of_job(&self) -> Option<(usize, &'static str)> {
         let done = self.journal.done().map(|step| (step, "`done` returned true"));
-        done.or_else(|| Some((self.journal.end_of(Who::Coordinator)?.0, "the coordinator ended")))
+        done.or_else(|| Some((self.journal.end_of(Actor::Coordinator)?.0, "the coordinator ended")))
     }
 
     pub(super) fn find_early_done(&self) -> Option<Diagnosis> {
@@ -123,15 +123,15 @@ impl Tasks<'_> {
     /// Diagnoses the first worker that exited, if a task was unfinished then.
     pub(super) fn first_early_exit(&self) -> Option<Diagnosis> {
         let ends = |step: &Step| match &step.what {
-            What::Ends(ending) => {
-                step.who != Who::Coordinator && !matches!(ending, Ending::Crashed(_))
+            Event::Ends(ending) => {
+                step.who != Actor::Coordinator && !matches!(ending, Ending::Crashed(_))
             }
             _ => false,
         };
         self.early_exit(self.steps[self.journal.next(0, ends)?].who).filter(|it| it.task.is_some())
     }
 
-    pub(super) fn early_exit(&self, worker: Who) -> Option<Diagnosis> {
+    pub(super) fn early_exit(&self, worker: Actor) -> Option<Diagnosis> {
         let (end, ending) = self.journal.end_of(worker)?;
         Some(match self.unfinished(self.all(), end) {
             Some(task) => self.blame_task(
@@ -149,19 +149,19 @@ impl Tasks<'_> {
     /// Detects a coordinator that has stopped answering both RPCs and `done`.
     fn blocked_coordinator(&self) -> Option<Diagnosis> {
         let end = self.steps.len();
-        let asked = self.journal.last(end, |step| matches!(step.what, What::Done(_)))?;
+        let asked = self.journal.last(end, |step| matches!(step.what, Event::Done(_)))?;
         let is_answered = |step: &Step| step.call().is_some_and(|call| call.reply.is_some());
         let answered = self.journal.last(end, is_answered).map_or(0, |call| call + 1);
         let first = self.journal.next(answered, |step| step.call().is_some())?;
-        let Step { at, who, what: What::Call(call), .. } = &self.steps[first] else { return None };
+        let Step { at, who, what: Event::Call(call), .. } = &self.steps[first] else { return None };
         let text = format!(
             "the coordinator has answered nothing since {who} called {} at {at:.3}, not even `done`",
             call.method
         );
         // A `done` that waits for the end of the job has never returned.
         let has_returned =
-            self.journal.last(asked, |step| matches!(step.what, What::Done(Some(_)))).is_some();
-        (has_returned && matches!(self.steps[asked].what, What::Done(None)))
+            self.journal.last(asked, |step| matches!(step.what, Event::Done(Some(_)))).is_some();
+        (has_returned && matches!(self.steps[asked].what, Event::Done(None)))
             .then(|| Diagnosis::new(end, text))
     }
 
@@ -246,7 +246,8 @@ impl Tasks<'_> {
         );
         // A call that hands out a task changes the state.
         let call = (0..now).rfind(|&it| self.journal.effect(it).is_some() && self.asks_again(it));
-        if let Some(Step { at, who, what: What::Call(call), .. }) = call.map(|it| &self.steps[it]) {
+        if let Some(Step { at, who, what: Event::Call(call), .. }) = call.map(|it| &self.steps[it])
+        {
             let method = &call.method;
             text +=
                 &format!("\n{who} called {method} at {at:.3}, and its next call was {method} too");
@@ -258,7 +259,7 @@ impl Tasks<'_> {
     fn asks_again(&self, index: usize) -> bool {
         let step = &self.steps[index];
         let is_work =
-            |it: &Step| matches!(it.what, What::Call(_) | What::Maps(..) | What::Reduces(..));
+            |it: &Step| matches!(it.what, Event::Call(_) | Event::Maps(..) | Event::Reduces(..));
         let next = self.journal.next(index + 1, |it| it.who == step.who && is_work(it));
         let calls = step.call().zip(next.and_then(|next| self.steps[next].call()));
         calls.is_some_and(|(call, next)| call.method == next.method)
@@ -268,9 +269,9 @@ impl Tasks<'_> {
     pub(super) fn explain_hang(&self) -> Option<Diagnosis> {
         let now = self.steps.len();
         let error = |text| Diagnosis::new(now, text);
-        let mut workers = (1..=self.journal.workers).map(Who::Worker);
+        let mut workers = (1..=self.journal.workers).map(Actor::Worker);
         let living = workers.find(|worker| self.journal.end_of(*worker).is_none());
-        if let Some((end, _)) = self.journal.end_of(Who::Coordinator) {
+        if let Some((end, _)) = self.journal.end_of(Actor::Coordinator) {
             let at = self.steps[end].at;
             return Some(
                 error(format!("the coordinator ended at {at:.3}, but {} has not", living?))

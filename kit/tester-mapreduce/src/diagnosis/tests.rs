@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::lost_data::DROPPED_FILE_HINT;
 use crate::checks::Check;
-use crate::journal::{Call, Ending, File, Journal, Step, Verb, What, Who};
+use crate::journal::{Actor, Call, Ending, Event, File, FileOp, Journal, Step};
 use crate::tasks::Tasks;
 
 /// Each row is `> CHECK: RUN => RULE: TEXT`. Rule 5.3 is the third sentence of rule 5.
@@ -145,22 +145,22 @@ struct Run {
     journal: Journal,
     inodes: BTreeMap<String, u64>,
     at: f64,
-    who: Who,
+    who: Actor,
 }
 
 impl Run {
     fn parse(script: &str) -> Journal {
         let inputs = vec![("in.txt".to_owned(), 5)];
         let journal = Journal { inputs, reduces: 1, lines: Some(Vec::new()), ..Journal::default() };
-        let mut run = Run { journal, inodes: BTreeMap::new(), at: 0.0, who: Who::Test };
+        let mut run = Run { journal, inodes: BTreeMap::new(), at: 0.0, who: Actor::Test };
         let script = script.replace("MAP", "map a a, save mr-0-0, Finish");
         for second in script.replace("REDUCE", "read mr-0-0, reduce a 1 1").split_terminator(';') {
             let (who, events) = second.trim().split_once(' ').unwrap();
             run.at += 1.0;
             run.who = match who {
-                "c" => Who::Coordinator,
-                "old" => Who::EarlierJob,
-                number => Who::Worker(number.parse().unwrap()),
+                "c" => Actor::Coordinator,
+                "old" => Actor::EarlierJob,
+                number => Actor::Worker(number.parse().unwrap()),
             };
             run.journal.workers = run.journal.workers.max(run.who.number());
             for event in events.split(", ") {
@@ -176,56 +176,56 @@ impl Run {
         let next = self.journal.steps.len();
         let call = |method: &str, reply, states| {
             let method = method.trim_end_matches(['?', '!', '=']).to_owned();
-            What::Call(Call { method, argument: String::new(), sent: self.at, reply, states })
+            Event::Call(Call { method, argument: String::new(), sent: self.at, reply, states })
         };
         let reply = Some((self.at, String::new()));
         let events = match *words {
-            ["begin", name, bytes] => vec![What::Maps(name.into(), bytes.parse().unwrap())],
+            ["begin", name, bytes] => vec![Event::Maps(name.into(), bytes.parse().unwrap())],
             ["map", ref keys @ ..] => {
                 self.journal.reduces = 1 + usize::from(keys.contains(&"b"));
                 let pairs = keys.iter().map(|&key| (key.to_owned(), "1".to_owned())).collect();
-                vec![What::Maps("in.txt".into(), 5), What::Mapped("in.txt".into(), pairs)]
+                vec![Event::Maps("in.txt".into(), 5), Event::Mapped("in.txt".into(), pairs)]
             }
             ["reduce", key, ref values @ ..] => {
                 let values = values.iter().map(|&value| value.to_owned()).collect();
-                vec![What::Reduces(key.into(), values), What::Reduced(key.into())]
+                vec![Event::Reduces(key.into(), values), Event::Reduced(key.into())]
             }
             [method @ ("Next" | "Finish")] => vec![call(method, reply, None)],
             [method @ ("Next?" | "Finish?")] => vec![call(method, None, None)],
             [method @ "Finish="] => vec![call(method, reply, Some((0, 0)))],
             [method @ ("Next!" | "Finish!")] => vec![
-                What::State("Idle".into()),
+                Event::State("Idle".into()),
                 call(method, reply, Some((next, next + 2))),
-                What::State("Done".into()),
+                Event::State("Done".into()),
             ],
-            ["lose", method] => vec![What::Unanswered(method.into())],
-            ["done"] => vec![What::Done(None), What::Done(Some(true))],
-            ["poll"] => vec![What::Done(None), What::Done(Some(false))],
-            ["done?"] => vec![What::Done(None)],
-            ["return"] => vec![What::Ends(Ending::Returned)],
-            ["panic"] => vec![What::Ends(Ending::Panicked)],
-            ["crash"] => vec![What::Ends(Ending::Crashed("while it ran a task".into()))],
+            ["lose", method] => vec![Event::Unanswered(method.into())],
+            ["done"] => vec![Event::Done(None), Event::Done(Some(true))],
+            ["poll"] => vec![Event::Done(None), Event::Done(Some(false))],
+            ["done?"] => vec![Event::Done(None)],
+            ["return"] => vec![Event::Ends(Ending::Returned)],
+            ["panic"] => vec![Event::Ends(Ending::Panicked)],
+            ["crash"] => vec![Event::Ends(Ending::Crashed("while it ran a task".into()))],
             ["exit", code] => {
-                vec![What::Ends(Ending::Exited(code.parse().ok(), "main.rs:9".into()))]
+                vec![Event::Ends(Ending::Exited(code.parse().ok(), "main.rs:9".into()))]
             }
             ["rewrote", name] => {
                 self.journal.detected_rewrite = Some((next, name.into()));
-                vec![What::Fault(format!("had rewritten {name}"))]
+                vec![Event::Fault(format!("had rewritten {name}"))]
             }
             ["rename", old, new] => {
                 let inode = self.inodes.remove(old).unwrap();
                 self.inodes.insert(new.into(), inode);
-                vec![What::File(Verb::Renames(old.into()), File { name: new.into(), inode })]
+                vec![Event::File(FileOp::Renames(old.into()), File { name: new.into(), inode })]
             }
             [verb, name] => {
                 let verbs = match verb {
-                    "save" => vec![Verb::Creates, Verb::Writes, Verb::Closes],
-                    "append" => vec![Verb::Extends, Verb::Writes, Verb::Closes],
-                    "create" => vec![Verb::Creates],
-                    "write" => vec![Verb::Writes],
-                    "read" => vec![Verb::Reads(4)],
-                    "miss" => vec![Verb::Misses],
-                    "remove" => vec![Verb::Removes],
+                    "save" => vec![FileOp::Creates, FileOp::Writes, FileOp::Closes],
+                    "append" => vec![FileOp::Extends, FileOp::Writes, FileOp::Closes],
+                    "create" => vec![FileOp::Creates],
+                    "write" => vec![FileOp::Writes],
+                    "read" => vec![FileOp::Reads(4)],
+                    "miss" => vec![FileOp::Misses],
+                    "remove" => vec![FileOp::Removes],
                     _ => panic!("unknown event {words:?}"),
                 };
                 let inode = *self.inodes.entry(name.into()).or_insert(next as u64);
@@ -233,12 +233,12 @@ impl Run {
                     self.journal.outputs.push(number);
                 }
                 let file = File { name: name.into(), inode };
-                verbs.into_iter().map(|verb| What::File(verb, file.clone())).collect()
+                verbs.into_iter().map(|verb| Event::File(verb, file.clone())).collect()
             }
             _ => panic!("unknown event {words:?}"),
         };
         for what in events {
-            let who = if matches!(what, What::State(_)) { Who::Coordinator } else { self.who };
+            let who = if matches!(what, Event::State(_)) { Actor::Coordinator } else { self.who };
             self.journal.steps.push(Step { at: self.at, who, what, backtrace: None });
         }
     }
@@ -246,7 +246,7 @@ impl Run {
 
 /// Diagnoses a run in which this check has failed, and formats the result as in [`ROWS`].
 fn diagnose(check: &str, journal: &Journal) -> Option<String> {
-    let ended = journal.steps.iter().find(|step| matches!(step.what, What::Ends(_)));
+    let ended = journal.steps.iter().find(|step| matches!(step.what, Event::Ends(_)));
     let check = match check {
         "Panic" => None,
         "Lines" => Some(Check::Lines),

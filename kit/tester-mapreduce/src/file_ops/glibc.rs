@@ -16,7 +16,7 @@ use labrt::time::Duration;
 use libc::AT_FDCWD;
 
 use super::{Written, sleep};
-use crate::journal::{File, Verb};
+use crate::journal::{File, FileOp};
 use crate::process::Program;
 
 /// Makes the linker keep this module, although no Rust code calls it.
@@ -57,8 +57,8 @@ impl JobPath<'_> {
                 let folder = (self.name.clone(), journal.steps.len());
                 journal.opened_folders.insert(self.program.who, folder);
             }),
-            Ok(metadata) => self.program.record_file_op(Verb::Reads(metadata.len()), self.file()),
-            Err(_) => self.program.record_file_op(Verb::Misses, self.file()),
+            Ok(metadata) => self.program.record_file_op(FileOp::Reads(metadata.len()), self.file()),
+            Err(_) => self.program.record_file_op(FileOp::Misses, self.file()),
         }
         open()
     }
@@ -72,11 +72,14 @@ impl JobPath<'_> {
         if descriptor >= 0 {
             let written = Written { file: self.file(), writes: 0 };
             program.machine.written.with(|all| all.insert(descriptor, written));
-            program.record_file_op(if is_new { Verb::Creates } else { Verb::Extends }, self.file());
+            program.record_file_op(
+                if is_new { FileOp::Creates } else { FileOp::Extends },
+                self.file(),
+            );
             program.after_creating(name);
         } else {
             let error = std::io::Error::last_os_error();
-            tester::note_detail(|| {
+            tester::unstable::note_detail(|| {
                 format!("{} could not open {name} for writing: {error}", program.who)
             });
             // SAFETY: the address is valid in this thread. The recorder may have changed the value.
@@ -121,7 +124,7 @@ unsafe extern "C" fn close(descriptor: c_int) -> c_int {
     if let Some(program) = intercepted_process() {
         program.machine.files.lock_owners.with(|all| all.remove(&descriptor));
         if let Some(written) = program.machine.written.with(|all| all.remove(&descriptor)) {
-            program.record_file_op(Verb::Closes, written.file);
+            program.record_file_op(FileOp::Closes, written.file);
         }
     }
     // SAFETY: the system call has the same contract.
@@ -135,9 +138,9 @@ unsafe extern "C" fn rename(from: *const c_char, to: *const c_char) -> c_int {
         new.program.fault_point(|| format!("before it renamed {} to {}", old.name, new.name));
         if old.path.exists() {
             let file = File { name: new.name, ..old.file() };
-            old.program.record_file_op(Verb::Renames(old.name), file);
+            old.program.record_file_op(FileOp::Renames(old.name), file);
         } else {
-            old.program.record_file_op(Verb::Misses, old.file());
+            old.program.record_file_op(FileOp::Misses, old.file());
         }
     }
     // SAFETY: this function has the same contract.
@@ -150,7 +153,7 @@ unsafe extern "C" fn unlink(path: *const c_char) -> c_int {
     if let Some(job_path) = unsafe { JobPath::new(path) } {
         job_path.program.fault_point(|| format!("before it removed {}", job_path.name));
         if job_path.path.exists() {
-            job_path.program.record_file_op(Verb::Removes, job_path.file());
+            job_path.program.record_file_op(FileOp::Removes, job_path.file());
         }
     }
     // SAFETY: this function has the same contract.

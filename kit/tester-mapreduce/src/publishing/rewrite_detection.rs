@@ -11,7 +11,7 @@ use labrt::{thread, time};
 use tester::finding;
 
 use super::LATE_WRITER_WINDOW;
-use crate::journal::{What, Who};
+use crate::journal::{Actor, Event};
 use crate::process::Machine;
 use crate::{Check, Job, Program};
 
@@ -20,7 +20,7 @@ const MARKER_MTIME: Duration = Duration::from_secs(1_000_000_000);
 
 /// The files that existed when a late worker resumed.
 pub(crate) struct MarkedFiles {
-    worker: Who,
+    worker: Actor,
     /// Until this time, no other worker changes files.
     exclusive_until: Duration,
     files: Vec<MarkedFile>,
@@ -80,9 +80,9 @@ impl MarkedFiles {
 }
 
 impl Machine {
-    fn record_rewrite(&self, worker: Who, name: &str, text: &str) {
+    fn record_rewrite(&self, worker: Actor, name: &str, text: &str) {
         self.journal.with(|journal| {
-            let step = journal.add(worker, What::Fault(format!("had rewritten {name}{text}")));
+            let step = journal.add(worker, Event::Fault(format!("had rewritten {name}{text}")));
             journal.detected_rewrite = Some((step, name.to_owned()));
         });
     }

@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::panic::Location;
 use std::sync::Arc;
 
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::time::{self, Duration};
 use labrt::{channel, thread};
-use tester::programs::Shared;
+use tester::unstable::Shared;
 
 use crate::Job;
 use crate::connection::{Call, CoordinatorLink};
@@ -21,7 +21,7 @@ const MAX_STALLS: usize = 8;
 
 /// A preemption point in the coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct StallPoint {
+pub(super) struct StallTime {
     site: &'static Location<'static>,
     is_unlock: bool,
     /// Whether the thread has been here since it last blocked. One helper may take all locks.
@@ -29,7 +29,7 @@ pub(super) struct StallPoint {
 }
 
 pub(crate) struct StallInjector {
-    target: Option<StallPoint>,
+    target: Option<StallTime>,
     duration: Duration,
     /// Whether each task report briefly enables stalls.
     armed_by_reports: bool,
@@ -39,9 +39,9 @@ pub(crate) struct StallInjector {
 #[derive(Default)]
 struct State {
     /// The points that a stall could have hit, in the order of the run.
-    reached_points: Vec<StallPoint>,
+    reached_points: Vec<StallTime>,
     /// The points that each thread has visited since it last blocked.
-    visited_points: BTreeMap<u32, BTreeSet<StallPoint>>,
+    visited_points: BTreeMap<u32, BTreeSet<StallTime>>,
     /// Stalls are allowed before this time, and up to this total.
     allowed_until: Duration,
     max_count: usize,
@@ -53,7 +53,7 @@ struct State {
 impl StallInjector {
     /// Without a target, the job only collects points.
     pub(super) fn new(
-        target: Option<StallPoint>,
+        target: Option<StallTime>,
         duration: Duration,
         armed_by_reports: bool,
     ) -> Arc<Self> {
@@ -117,14 +117,14 @@ impl StallInjector {
     }
 
     /// Ends the stalls, and returns the points that the job has reached.
-    pub(super) fn finish(&self) -> Vec<StallPoint> {
+    pub(super) fn finish(&self) -> Vec<StallTime> {
         stall::set(None);
         self.state.with(std::mem::take).reached_points
     }
 }
 
 impl State {
-    fn should_stall(&mut self, stop: &Stop, target: Option<StallPoint>) -> bool {
+    fn should_stall(&mut self, stop: &StallPoint, target: Option<StallTime>) -> bool {
         if time::peek() >= self.allowed_until || self.count == self.max_count {
             return false;
         }
@@ -136,7 +136,7 @@ impl State {
             return false;
         }
         let mut point =
-            StallPoint { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
+            StallTime { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
         point.is_repeated = !visited_points.insert(point);
         if !self.reached_points.contains(&point) {
             self.reached_points.push(point);

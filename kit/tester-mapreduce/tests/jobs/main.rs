@@ -5,7 +5,8 @@ mod solution;
 use std::fs;
 
 use solution::{EARLY_UNLOCK_VAR, ON_ERROR_VAR, PUBLISH_VAR, SOLUTION};
-use tester::{ChildTest, RunOptions, programs};
+use tester::ChildTest;
+use tester::unstable::{RunOptions, programs};
 use tester_mapreduce::races::{self, Rival};
 use tester_mapreduce::{ARE_WATCHED, earlier_job, publishing};
 

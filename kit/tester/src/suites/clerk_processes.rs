@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrpc::Service;
 
-use crate::processes::{Portable, Process, is_early_clerk};
+use crate::unstable::processes::{Portable, Process, is_early_clerk};
 use crate::versioned::KvError;
 use crate::{kv, versioned};
 

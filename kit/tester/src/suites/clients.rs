@@ -4,7 +4,6 @@
 //! [`versioned`](crate::versioned) add their services' calls: a type that implements [`Calls`], and
 //! methods of `Client<C, ThatType>`. A lab's tests can do the same for their own service.
 
-pub mod cast;
 mod client;
 mod dead_server;
 mod deposed_leader;
@@ -17,7 +16,6 @@ mod linearizability;
 mod log_size;
 pub(crate) mod outages;
 mod partitioner;
-#[doc(hidden)]
 pub mod play;
 mod random_clients;
 mod random_faults;
@@ -29,24 +27,21 @@ mod systematic_faults;
 mod throughput;
 mod timeline_ops;
 pub(crate) mod value_format;
+pub mod workload;
 
 pub use client::Client;
-#[doc(hidden)]
 pub use dead_server::check_dead_server;
-#[doc(hidden)]
 pub use deposed_leader::{WRONG_REPLY_HINT, WaitingCalls};
 pub use harness::Harness;
 pub use history::{Calls, RecordedCall};
 pub use history_page::{CheckedPage, Frame};
 pub use large_data::{Bulk, Store};
 pub use log_size::ShortLogs;
-#[doc(hidden)]
 pub use outages::{check_client_outages, check_outages};
 pub(crate) use partitioner::ELECTION_TIMEOUT;
 pub use partitioner::Partitioner;
 pub use random_clients::{Mix, RandomCalls};
 pub use random_faults::random_walk;
-#[doc(hidden)]
 pub use snapshot_restore::{Restore, Unanswered, parties};
 pub use stale_reads::check_reads_at_old_leaders;
 pub use steady_load::{SteadyLoad, check_change_under_load};

@@ -44,7 +44,7 @@ pub use self::appends::{check_clnt_appends, check_concurrent_appends};
 pub use self::clerk::Clerk;
 pub use self::generic::{Generic, append_to_one_key};
 pub use self::history::{Client, Harness, KvCalls, Mix};
-pub use self::many_clients::crowd;
+pub use self::many_clients::many_clients;
 pub use self::put_hash::PutHash;
 pub use self::speed::{check_call_rates, speed};
 use crate::faults::Machine;
@@ -62,7 +62,6 @@ pub fn random_walk<N: Node, C: Clerk>(
 }
 
 /// Appends and drops the reply, for checks that take a write as a function.
-#[doc(hidden)]
 pub fn append<C: Clerk>(client: &Client<C>, key: &str, text: &str) {
     client.append(key, text);
 }

@@ -15,10 +15,11 @@ use std::any::Any;
 
 use labrpc::{ClientEnd, Name, Network, Service};
 
-#[doc(hidden)]
 pub use self::outages::{check_handover_outage, check_retry_at_stale_server};
 pub use self::random_faults::Change;
-use crate::{Cluster, Context, Factory, LateRequests, Links, Net, Node, TestNetwork, Watch};
+use crate::faults::LateRequests;
+use crate::unstable::Links;
+use crate::{Cluster, Context, Factory, Net, Node, TestNetwork, Watch};
 
 /// The id of a group.
 pub type Gid = u64;

@@ -27,7 +27,6 @@ use labrpc::ClientEnd;
 
 pub use self::clerk::{Clerk, KvError};
 pub use self::history::{Client, Harness, VersionedCalls};
-#[doc(hidden)]
 pub use self::retries::{check_certain_results, check_restored_puts};
 pub use self::unusual_arguments::check_unusual_arguments;
 pub use self::writers::{Puts, Writers};

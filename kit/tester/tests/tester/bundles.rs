@@ -17,7 +17,7 @@ fn fails(ctx: &Context) {
     clerk.connect([0]);
     while get(&clerk.ends()[0]).is_none() {}
     log::trace!(target: "INFO", "S0 was called");
-    ctx.attach("notes.txt", || b"attached\n".to_vec());
+    ctx.report().attach("notes.txt", || b"attached\n".to_vec());
     cluster.crash(2);
     ctx.spawn("doomed", || panic!("the helper went wrong"));
     sleep(Duration::from_secs(60));
@@ -217,7 +217,7 @@ fn bundle_is_replaced_as_a_whole() {
     let folder = BundleDir::new();
     let body = |ctx: &Context| {
         let number = labrt::rng().next_u64();
-        ctx.attach("drawn", move || number.to_string().into());
+        ctx.report().attach("drawn", move || number.to_string().into());
         ctx.post_run_check(|| CheckResult::Failed("the history is wrong".to_owned()));
     };
     let run = || folder.child_test().env("LAB_RUNS", "5").run(|| test("Test: replaced", body));
@@ -345,7 +345,7 @@ fn unwritable_folder_ends_the_process() {
 fn bundle_that_cannot_be_written_is_reported() {
     let folder = BundleDir::new();
     let body = |ctx: &Context| {
-        ctx.attach("trouble", || {
+        ctx.report().attach("trouble", || {
             // Makes writing `servers.txt` fail, as on a full disk.
             let folder = std::env::var("LAB_BUNDLE").expect("LAB_BUNDLE is set");
             for draft in fs::read_dir(folder).expect("the folder is readable").flatten() {
@@ -388,7 +388,7 @@ fn long_run_stays_within_the_limit_and_keeps_its_early_faults() {
             get(&clerk.ends()[0]);
         }
         log::debug!("a late line");
-        ctx.attach("huge", || vec![0; 60 << 20]);
+        ctx.report().attach("huge", || vec![0; 60 << 20]);
         panic!("the body went wrong");
     };
     let folder = BundleDir::new();
@@ -433,7 +433,7 @@ fn huge_message_and_description_keep_only_their_ends() {
 #[test]
 fn next_run_removes_only_the_drafts_of_ended_processes() {
     let body = |ctx: &Context| {
-        ctx.attach("never", || std::process::exit(9));
+        ctx.report().attach("never", || std::process::exit(9));
         assert!(std::env::var_os("PASSES").is_some());
     };
     let folder = BundleDir::new();

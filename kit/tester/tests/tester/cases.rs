@@ -1,7 +1,7 @@
 //! Tests `test_cases`: one run for each case, their selection, and reports from a replay.
 
-use tester::programs::Account;
 use tester::scenario::{test_cases, test_random_cases};
+use tester::unstable::CustomReport;
 use tester::{ChildOutput, ChildTest, Context, fail};
 
 /// Case 0 omits case 2, and case 1 is not whole. The case that `WRONG_CASE` names fails, and the one
@@ -11,20 +11,23 @@ fn play(ctx: &Context, case: usize) {
         printing::to_stderr(format!("plays {case}\n"));
     }
     if case == 0 {
-        ctx.omit_case(2);
+        ctx.cases().omit_case(2);
     }
     if std::env::var("LAST_CASE") == Ok(case.to_string()) {
-        ctx.omit_later_cases();
+        ctx.cases().omit_later_cases();
     }
     if case == 1 {
-        ctx.cut_case_short("a call is missing");
+        ctx.cases().cut_case_short("a call is missing");
     }
     if case > 0 && std::env::var_os("IS_SLOW").is_some() {
-        ctx.cut_case_short("the server is slow");
+        ctx.cases().cut_case_short("the server is slow");
     }
     let run = if labrt::replaying() { "replay" } else { "first run" };
-    ctx.tell_by(move || Account { lines: vec![format!("from the {run}")], ..Account::default() });
-    ctx.explain_in_replay();
+    ctx.report().customize(move || CustomReport {
+        lines: vec![format!("from the {run}")],
+        ..CustomReport::default()
+    });
+    ctx.report().explain_in_replay();
     assert!(std::env::var("WRONG_CASE") != Ok(case.to_string()), "case {case} is wrong");
 }
 
@@ -100,8 +103,8 @@ fn a_passing_test_says_which_cases_lab_edits_has_selected() {
 #[test]
 fn a_broken_rule_is_the_verdict_only_if_the_run_fails() {
     let body = |ctx: &Context| {
-        ctx.explain_broken_rule("two have won".to_owned());
-        ctx.explain_broken_rule("three have won".to_owned());
+        ctx.report().explain_broken_rule("two have won".to_owned());
+        ctx.report().explain_broken_rule("three have won".to_owned());
         if std::env::var_os("WAITS").is_some() {
             fail!(NoProgress, "a client waits");
         }

@@ -1,7 +1,7 @@
 //! Tests machines that fail at a chosen save.
 
-use tester::faults::Faults;
-use tester::{Cluster, CrashPoint, Net};
+use tester::faults::{CrashPoint, Faults};
+use tester::{Cluster, Net};
 
 use crate::counter::{Counter, get};
 

@@ -13,7 +13,8 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use tempfile::TempDir;
-use tester::{Context, fail, programs, wait_for};
+use tester::unstable::programs;
+use tester::{Context, fail, wait_for};
 
 use crate::failure_grouping::{lab_command, open_terminal};
 
@@ -31,7 +32,7 @@ fn cpu_time() -> Duration {
 }
 
 fn fail_if_asked(ctx: &Context, name: &str) {
-    ctx.explain_in_replay();
+    ctx.report().explain_in_replay();
     if labrt::replaying() {
         printing::to_stderr(format!("replay of {name}\n"));
     } else if is_set("RUNS_LONG") {

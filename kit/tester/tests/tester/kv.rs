@@ -34,9 +34,9 @@ enum Fault {
     OmitsLastAppend,
     /// Writes have no effect.
     DropsWrites,
-    /// Writes to the keys of `kv::crowd` never return.
+    /// Writes to the keys of `kv::many_clients` never return.
     HangsOnCrowdKey,
-    /// The put of the last client of `kv::crowd` has no effect.
+    /// The put of the last client of `kv::many_clients` has no effect.
     DropsOneCrowdPut,
     /// All writes hang.
     Hangs,
@@ -140,14 +140,14 @@ fn a_history_is_checked_when_the_clients_end_early() {
 
 #[test]
 fn many_clients_without_replies_fail_after_ten_seconds() {
-    let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::HangsOnCrowdKey));
+    let body = |ctx: &Context| kv::many_clients(&harness(ctx, Fault::HangsOnCrowdKey));
     let Some(output) = ChildTest::new().run(|| test("Test: crowd", body)) else { return };
     output.assert_contains(&[" at 10.", "1100 of 1100 clients wait, and none has got a reply"]);
 }
 
 #[test]
 fn a_lost_put_of_one_of_many_clients_is_found() {
-    let body = |ctx: &Context| kv::crowd(&harness(ctx, Fault::DropsOneCrowdPut));
+    let body = |ctx: &Context| kv::many_clients(&harness(ctx, Fault::DropsOneCrowdPut));
     let Some(output) = ChildTest::new().run(|| test("Test: crowd", body)) else { return };
     output.assert_caught(&[&[r#"get("crowd 1099"): expected "x", received """#], &["the same id"]]);
 }
@@ -319,7 +319,7 @@ caught!(
 #[test]
 fn hint_about_a_hang_is_not_printed_for_a_wrong_result() {
     let body = |ctx: &Context| {
-        ctx.hint_if_stuck("no retries");
+        ctx.report().hint_if_stuck("no retries");
         let fault = if std::env::var_os("HANGS").is_some() { Fault::Hangs } else { Fault::None };
         let client = harness(ctx, fault).make_clerk([0]);
         client.put("k", "a");

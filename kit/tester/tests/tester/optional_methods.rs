@@ -81,7 +81,7 @@ macro_rules! view_term {
             $($item)*
         }
         let peer = Arc::new(lab::Peer);
-        tester::optional!(view, lab::Peer, &peer, lab, View, View).map(|view| view.term)
+        tester::unstable::optional!(view, lab::Peer, &peer, lab, View, View).map(|view| view.term)
     }};
 }
 
@@ -117,7 +117,7 @@ macro_rules! peer_of_server {
             impl Server { $($method)? }
         }
         let server = Arc::new(lab::Server(Arc::new(7)));
-        tester::optional!(shown_raft as peer, lab::Server, &server).map(|peer| format!("{peer:?}"))
+        tester::unstable::optional!(shown_raft as peer, lab::Server, &server).map(|peer| format!("{peer:?}"))
     }};
 }
 

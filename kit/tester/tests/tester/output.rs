@@ -20,7 +20,7 @@ fn make_calls(ctx: &Context, calls: u64) {
     clerk.connect([0]);
     for _ in 0..calls {
         assert!(get(&clerk.ends()[0]).is_some());
-        ctx.add_op();
+        ctx.progress().add_op();
     }
     log::debug!(target: "INFO", "S0 was called");
     ctx.print("a line between");
@@ -93,7 +93,7 @@ fn a_panic_has_a_backtrace_but_a_failed_check_has_none() {
 #[cfg(target_os = "linux")]
 fn a_batch_survives_a_rebuild_of_its_binary() {
     if let Some(binary) = std::env::var_os("BINARY_TO_REMOVE") {
-        return tester::programs::test("Test: a rebuild", move |_| {
+        return tester::unstable::programs::test("Test: a rebuild", move |_| {
             _ = std::fs::remove_file(&binary);
         });
     }
@@ -265,12 +265,12 @@ fn progress_extends_the_limit_of_early_labs_unless_a_client_is_stuck() {
     let body = |ctx: &Context| {
         let _network = TestNetwork::new(ctx, Net::Sockets);
         if std::env::var_os("IS_STUCK").is_some() {
-            ctx.call_begins();
+            ctx.progress().call_begins();
         }
         for _ in 0..std::env::var("CALLS").map_or(100, |calls| calls.parse().unwrap()) {
-            let call = ctx.call_begins();
+            let call = ctx.progress().call_begins();
             sleep(Duration::from_secs(50));
-            ctx.call_returns(call);
+            ctx.progress().call_returns(call);
         }
         sleep(Duration::from_secs(1000));
     };
@@ -300,7 +300,7 @@ fn warnings_fail_only_the_package_that_denies_them() {
 fn teardown_may_exceed_the_time_limit() {
     test_in_virtual_time("Test: a late end", |ctx| {
         sleep(Duration::from_secs(119));
-        ctx.at_end(|| sleep(Duration::from_secs(10)));
+        ctx.state().at_end(|| sleep(Duration::from_secs(10)));
     });
 }
 
@@ -362,7 +362,7 @@ fn busy_waiting_is_a_warning() {
 #[test]
 fn a_repeated_run_explains_the_failure() {
     let body = |ctx: &Context| {
-        ctx.explain_in_replay();
+        ctx.report().explain_in_replay();
         if labrt::replaying() {
             ctx.explain("the cause");
         }

@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrpc::{ClientEnd, Service};
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::faults::{Faults, Kind};
-use tester::{ChildOutput, ChildTest, Cluster, Context, CrashPoint, Net, Node, Setup};
+use tester::faults::{CrashPoint, Faults, Kind};
+use tester::{ChildOutput, ChildTest, Cluster, Context, Net, Node, Setup};
 
 use crate::counter::{Counter, get};
 

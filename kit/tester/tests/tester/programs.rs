@@ -1,9 +1,10 @@
-//! Tests `tester::programs`: working folders, custom reports, statics and simulated test versions.
+//! Tests `tester::unstable::programs`: working folders, custom reports, statics and simulated test versions.
 
 use std::process::Command;
 use std::{env, fs};
 
-use tester::programs::{self, Account};
+use tester::unstable::CustomReport;
+use tester::unstable::programs;
 use tester::{ChildTest, Context, fail};
 
 /// Selects how the jobs fail. Without this variable they pass.
@@ -15,11 +16,11 @@ fn job(ctx: &Context) {
     fs::write("output", "x").unwrap();
     assert!(folder.path().join("output").exists());
     fs::File::create_new(env::temp_dir().join("same-name-in-each-run")).unwrap();
-    ctx.tell_by(|| Account {
+    ctx.report().customize(|| CustomReport {
         rule: Some("mapreduce:7".to_owned()),
         fact: vec!["the fact".to_owned()],
         lines: vec!["the table".to_owned()],
-        ..Account::default()
+        ..CustomReport::default()
     });
     match env::var(FAILURE_VAR).as_deref() {
         Ok("wrong") => fail!(WrongResult, "the symptom"),

@@ -68,7 +68,7 @@ fn trial_run_with_one_idle_server_passes() {
         let _cluster = Cluster::new(ctx, Amount::Servers.up_to(3), Net::Reliable, |_| {
             TwoStepCounter(Arc::default())
         });
-        (1..Amount::Operations.up_to(2)).for_each(|_| ctx.add_op());
+        (1..Amount::Operations.up_to(2)).for_each(|_| ctx.progress().add_op());
         ctx.fatal("no progress")
     };
     let run = |edits| ChildTest::new().env("LAB_EDITS", edits).run(|| test("Test: alone", body));

@@ -12,9 +12,13 @@ fn count_seconds(ctx: &Context) {
     let locks = Arc::new([0; 4].map(Mutex::new));
     let [large, small, held, absent] = [(); 4].map(|()| Arc::clone(&locks));
     let padding = "-".repeat(1 << 20);
-    ctx.describe_server(2, move || Some(format!("count={} rest={padding}", large[0].lock())));
-    ctx.describe_server(3, move || Some(format!("a={} b={}", small[1].lock(), small[2].lock())));
-    ctx.describe_server(4, move || {
+    ctx.state()
+        .servers
+        .describe(2, move || Some(format!("count={} rest={padding}", large[0].lock())));
+    ctx.state()
+        .servers
+        .describe(3, move || Some(format!("a={} b={}", small[1].lock(), small[2].lock())));
+    ctx.state().servers.describe(4, move || {
         let phase = *absent[3].lock();
         (phase != 1).then(|| format!("phase={phase}"))
     });

@@ -162,7 +162,9 @@ fn counts_then_sleeps(ctx: &Context, is_locked: bool) {
     let count = Arc::new(Mutex::new(0));
     let shown = Arc::clone(&count);
     let padding = "-".repeat(1 << 20);
-    ctx.describe_server(2, move || Some(format!("count={} rest={padding}", *shown.lock())));
+    ctx.state()
+        .servers
+        .describe(2, move || Some(format!("count={} rest={padding}", *shown.lock())));
     sleep(ms(1000));
     labrt::thread::on_behalf_of(Some(2), || (0..40).for_each(|_| *count.lock() += 1));
     let _guard = is_locked.then(|| count.lock());
@@ -202,9 +204,9 @@ fn writes_while_locked(ctx: &Context, is_own_lock: bool) {
     let _cluster = start_cluster(ctx);
     let locks = Arc::new([Mutex::new(0), Mutex::new(0)]);
     let shown = Arc::clone(&locks);
-    ctx.describe_server(2, move || {
-        Some(format!("first={} second={}", shown[0].lock(), shown[1].lock()))
-    });
+    ctx.state()
+        .servers
+        .describe(2, move || Some(format!("first={} second={}", shown[0].lock(), shown[1].lock())));
     labrt::thread::on_behalf_of(Some(2), || {
         *locks[1].lock() += 1;
         let mut own = is_own_lock.then(|| locks[1].lock());
@@ -243,7 +245,7 @@ fn unobserved_change_is_blamed_on_enclosing_lock() {
 #[test]
 fn a_description_that_panics_is_reported() {
     fn body(ctx: &Context) {
-        ctx.describe_server(2, || panic!("oops"));
+        ctx.state().servers.describe(2, || panic!("oops"));
         labrt::thread::on_behalf_of(Some(2), || *Mutex::new(0).lock() += 1);
         misses_a_write(ctx);
     }
@@ -269,7 +271,7 @@ fn summary_shows_the_rpc_that_panicked() {
 
 fn gets_a_duplicate(ctx: &Context) {
     let (_cluster, ends) = start_cluster(ctx);
-    let late = tester::LateRequests::in_order();
+    let late = tester::faults::LateRequests::in_order();
     late.set(1000);
     append(&late.wrap(&ends[0]), "k", "once");
     sleep(ms(4000));
@@ -291,8 +293,13 @@ fn a_duplicate_request_is_labelled() {
 #[test]
 fn only_a_relevant_requirement_is_printed() {
     fn body(ctx: &Context) {
-        for rule in [tester::ONE_SERVER_RULE, tester::LateRequests::RULE, "patience", "luck"] {
-            ctx.asks_more(rule);
+        for rule in [
+            tester::unstable::ONE_SERVER_RULE,
+            tester::faults::LateRequests::RULE,
+            "patience",
+            "luck",
+        ] {
+            ctx.report().asks_more(rule);
         }
         misses_a_write(ctx);
     }
@@ -419,7 +426,7 @@ fn a_search_has_the_numbers_of_the_report_and_the_lines_of_the_bundle() {
 fn a_run_that_passes_can_be_searched() {
     fn body(_: &Context) {
         for n in 0..4 {
-            tester::trace_call(|| format!("double({n})"), || 2 * n);
+            tester::unstable::trace_call(|| format!("double({n})"), || 2 * n);
             sleep(ms(1000));
         }
     }
@@ -433,7 +440,7 @@ fn a_report_begins_with_a_stuck_client_but_not_with_a_busy_one() {
         let _cluster = start_cluster(ctx);
         let wait = ms(std::env::var("WAIT").unwrap().parse().unwrap());
         loop {
-            tester::trace_call(|| "get(k)".to_owned(), || sleep(wait));
+            tester::unstable::trace_call(|| "get(k)".to_owned(), || sleep(wait));
         }
     }
     let stuck = report!(body, "WAIT" => "70000");

@@ -339,7 +339,7 @@ fn a_reader_sees_late_copies_before_the_next_write() {
 
 /// Fails in the one case that the variable `MISTAKE` names, such as `b2`.
 fn choose_twice(ctx: &Context) {
-    let case = format!("{}{}", ctx.each_of(&["a", "b"]), ctx.each_of(&[1, 2]));
+    let case = format!("{}{}", ctx.cases().each_of(&["a", "b"]), ctx.cases().each_of(&[1, 2]));
     assert!(std::env::var("MISTAKE") != Ok(case), "this case is wrong");
 }
 

@@ -173,7 +173,7 @@ fn show_output_shows_what_a_worker_prints_in_the_simulator() {
         (ChildTest::new().arg("--show-output"), true),
         (ChildTest::new().arg("--nocapture").env("LAB_GREP", "Map"), false),
     ] {
-        let run = || tester::programs::test("Test: a planted failure", litter);
+        let run = || tester::unstable::programs::test("Test: a planted failure", litter);
         let Some(output) = child.run(run) else { return };
         // The report always has the last printed lines.
         let (before, _) = output.stderr.split_once("--- FAIL").expect(&output.stderr);
@@ -183,7 +183,7 @@ fn show_output_shows_what_a_worker_prints_in_the_simulator() {
 
 #[test]
 fn the_rename_of_another_crate_is_a_step() {
-    let run = || tester::programs::test("Test: a planted failure", litter);
+    let run = || tester::unstable::programs::test("Test: a planted failure", litter);
     let Some(output) = ChildTest::new().run(run) else { return };
     let step = if ARE_WATCHED { "renamed litter to mr-outdated" } else { "cannot watch files" };
     output.assert_contains(&["mr-outdated is not one of the 1 outputs", step]);

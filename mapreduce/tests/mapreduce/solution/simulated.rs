@@ -149,7 +149,7 @@ impl SimulatedJob {
         let ledger = Ledger::observe(&mut options.observers);
         let job = options.folder.job();
         let end = network.clone();
-        ctx.at_end(move || end.cleanup());
+        ctx.state().at_end(move || end.cleanup());
         SimulatedJob {
             coordinator: Coordinator::with_options(inputs.clone(), REDUCES, options),
             ledger,
@@ -292,7 +292,7 @@ fn text() -> String {
 fn a_worker_that_crashes_at_once_leaves_the_test_running() {
     let child = tester::ChildTest::new().env("LAB_RUNS", "20").env("LAB_PREEMPT", "1");
     let Some(output) = child.run(|| {
-        tester::programs::test("Test: early crashes", |ctx| {
+        tester::unstable::programs::test("Test: early crashes", |ctx| {
             let folder = labrt::outside(tempfile::tempdir).expect("a folder");
             let plan = Plan::new(slow("wc"), write_inputs(folder.path(), "in"), 1, 40);
             Job::start_with_file_faults(

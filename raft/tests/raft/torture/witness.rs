@@ -37,7 +37,9 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
         let end = ctx.elapsed() + ms(5000);
         while !among.iter().any(|&i| stage.leads(i)) {
             if ctx.elapsed() > end {
-                return ctx.cut_case_short("two servers elected no leader within five seconds");
+                return ctx
+                    .cases()
+                    .cut_case_short("two servers elected no leader within five seconds");
             }
             stage.run(ms(10));
         }
@@ -72,7 +74,7 @@ pub(super) fn isolate(ctx: &Context, make: MakeRaft, command: Command) {
             cut_off(leader);
             awaits_winner = false;
         } else if ctx.elapsed() + ms(100) > end {
-            ctx.cut_case_short("two servers elected no leader within two seconds");
+            ctx.cases().cut_case_short("two servers elected no leader within two seconds");
         }
     });
     await_leader(&Vec::from_iter(side.ids()));

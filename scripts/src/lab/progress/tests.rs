@@ -11,7 +11,7 @@ use super::*;
 
 fn one_run(package: &str, name: &str, failure: Option<&str>) -> Batch {
     let failure = failure.map(|message| {
-        Failure::new(0, message, None, String::new(), record::earlier::finding(message))
+        Failure::new(0, message, None, String::new(), record::legacy::finding(message))
     });
     let began = SystemTime::now() + Duration::from_secs(60);
     past_runs::example_batch(package, name, began, 1, failure)

@@ -1,7 +1,7 @@
 //! Remembers the clients' writes, so that the report of a wrong result can list them.
 
 use labrt::time::{self, Duration};
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 
 use super::{Call, Client};
 
@@ -45,7 +45,7 @@ impl Write {
 
 /// The writes of all clients of a run, also of those that the history does not record.
 fn all_writes(client: &Client) -> &Shared<Vec<Write>> {
-    client.context().extension()
+    client.context().state().extension()
 }
 
 /// Runs `execute`, and remembers its call if that is a write.

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use diskv::Disk;
 use labrt::sync::{Mutex, OnceLock};
+use tester::Context;
 use tester::faults::{Machine, Save};
-use tester::for_suites::{Shared, note_interrupted_write};
-use tester::{Context, note_detail};
+use tester::unstable::{Shared, note_detail, note_interrupted_write};
 
 use access_log::{DiskLog, DiskLogs, describe_read, describe_restarts};
 

@@ -130,7 +130,8 @@ struct Disks {
 
 impl Disks {
     fn new(storage: Storage) -> Self {
-        let directory = || tester::programs::temp_folder(TempDir::new).expect("a directory");
+        let directory =
+            || tester::unstable::programs::temp_folder(TempDir::new).expect("a directory");
         let directory = (storage == Storage::Directories).then(directory);
         Disks { directory, disks: Mutex::default(), crash_point: Mutex::default() }
     }

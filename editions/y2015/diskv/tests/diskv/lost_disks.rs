@@ -180,7 +180,7 @@ pub(crate) fn rejoin_mix_1(ctx: &Context, make: MakeServer, storage: Storage) {
 fn lost_disks_wait_X() {
     tester::test("Test: servers without their disks wait through a long outage", |ctx| {
         ctx.checks_rules("diskv:4,10");
-        rejoin_after(ctx, reference(), Storage::Memory, || tester::wait_out_outage(ctx));
+        rejoin_after(ctx, reference(), Storage::Memory, || tester::unstable::wait_out_outage(ctx));
     });
 }
 

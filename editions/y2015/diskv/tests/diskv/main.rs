@@ -99,4 +99,4 @@ test5!(
 );
 test5!(test5_rejoin_mix_3_5, "Test: Rejoin while replicas are behind", lost_disks::rejoin_mix_3);
 
-tester::parts![("5", 15), ("X", 23)];
+tester::unstable::parts![("5", 15), ("X", 23)];

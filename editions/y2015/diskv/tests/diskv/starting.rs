@@ -8,6 +8,7 @@ use labrt::channel::{Receiver, RecvTimeoutError, bounded};
 use labrt::sync::OnceLock;
 use labrt::thread::{self, Process};
 use labrt::time::Duration;
+use tester::unstable::OnLeak;
 use tester::{Context, Node};
 
 /// How long the test waits for a constructor before it goes on without the server.
@@ -66,7 +67,7 @@ impl Node for Starting {
         } else {
             // A constructor cannot be told to return, so its threads are not the student's leak.
             self.process.kill();
-            self.ctx.ignore_leaks();
+            self.ctx.state().set_on_leak(OnLeak::Ignore);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Systematic fault injection ([`tester::faults::sweep`]) during a handover and a disk loss.
 
-use tester::clients::cast::{Cast, NEW, keep_busy};
+use tester::clients::workload::{NEW, WorkloadClients, keep_busy};
 use tester::faults::{Class, Crashes, Kind, Parties, Walk};
 use tester::sharded::y2015::{SERVERS, ms};
 
@@ -33,7 +33,7 @@ fn sweep_lost_disk_X() {
         let h = Harness::one_group(ctx, reference(), SERVERS, Storage::Memory);
         let servers = h.group(0);
         let clerks = h.service.clerks();
-        let mut cast = Cast::new(clerks, 4);
+        let mut cast = WorkloadClients::new(clerks, 4);
         let mut all = [0, 1, 2];
         labrt::rng().shuffle(&mut all);
         let [keeper, loser, behind] = all;

@@ -15,4 +15,4 @@ mod service;
 mod sweeps;
 mod torture;
 
-tester::parts![("3B", 5), ("2013", 3), ("2014", 3)];
+tester::unstable::parts![("3B", 5), ("2013", 3), ("2014", 3)];

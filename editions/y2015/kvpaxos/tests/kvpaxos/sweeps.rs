@@ -1,6 +1,6 @@
 //! Systematic fault injection ([`tester::faults::sweep`]) while servers compete for instances.
 
-use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
+use tester::clients::workload::{BUSY, NEW, WorkloadClients, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Walk};
 use tester::ms;
 
@@ -14,7 +14,7 @@ fn sweep_proposers_X() {
         ctx.checks_rules("kvpaxos:2,3,4,7,10,11");
         Faults::new(ctx);
         let h = harness(ctx, reference(), 3);
-        let mut cast = Cast::new(&h, 5);
+        let mut cast = WorkloadClients::new(&h, 5);
         let mut all = [0, 1, 2];
         labrt::rng().shuffle(&mut all);
         let [behind, others @ ..] = all;

@@ -14,7 +14,7 @@ use tester::{Context, CountingAllocator, ensure, rand_value};
 
 use crate::harness::{harness, reference};
 
-tester::parts![("3B", 1)];
+tester::unstable::parts![("3B", 1)];
 
 #[global_allocator]
 static ALLOCATOR: CountingAllocator = CountingAllocator::new();
@@ -63,7 +63,7 @@ fn done_3B() {
                  {limit}; Paxos must forget executed instances (rule 6)"
             );
             // The Go test of 2013 only warns.
-            let is_allowed = tester::RunOptions::is_before(2014);
+            let is_allowed = tester::unstable::RunOptions::is_before(2014);
             ensure!(is_allowed, TooCostly { expected: limit, found: after }, "{problem}");
             ctx.warn(&problem);
         }
@@ -80,8 +80,8 @@ fn many_requests_X() {
         const MANY: usize = 1500;
         // A server that keeps an id for every put, or for every get, needs twice as much.
         const BYTES_PER_PAIR: usize = 4 * SERVERS;
-        ctx.extend_limit_on_progress();
-        let puts_first = ctx.each_of(&[true, false]);
+        ctx.progress().extend_limit_on_progress();
+        let puts_first = ctx.cases().each_of(&[true, false]);
         let base = memory_after(ctx, FEW, puts_first);
         if memory_after(ctx, SOME, puts_first) <= base + SOME * BYTES_PER_PAIR {
             return;

@@ -14,7 +14,7 @@
 use labrpc::ClientEnd;
 use labrt::time::Duration;
 use lockservice::{Clerk, LockServer};
-use tester::for_suites::{note_access, note_operation};
+use tester::unstable::{note_access, note_operation};
 use tester::{Cluster, Columns, Context, Factory, Net, Node, TestNetwork, ensure};
 
 /// Makes the servers of a test. The primary gets a connection to the backup.
@@ -67,7 +67,10 @@ impl Harness {
         ends.connect([PRIMARY, BACKUP]);
         let [primary, backup] = [PRIMARY, BACKUP].map(|server| ends.ends()[server].clone());
         let ctx = self.0.context().clone();
-        Client { clerk: ctx.construct("a clerk", true, || Clerk::new(primary, backup)), ctx }
+        Client {
+            clerk: ctx.report().construct("a clerk", true, || Clerk::new(primary, backup)),
+            ctx,
+        }
     }
 }
 
@@ -95,7 +98,7 @@ impl Client {
             Call::Unlock => self.clerk.unlock(lock),
         };
         tester::note_result(|| result.to_string());
-        self.ctx.add_op();
+        self.ctx.progress().add_op();
         result
     }
 

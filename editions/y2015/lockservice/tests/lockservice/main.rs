@@ -15,4 +15,4 @@ mod random;
 mod restarts;
 mod slow;
 
-tester::parts![("L1", 12), ("X", 3)];
+tester::unstable::parts![("L1", 12), ("X", 3)];

@@ -56,9 +56,9 @@ impl Model for Locks {
 
 /// Makes a call, and returns it as an operation of client `number`.
 pub(crate) fn record(number: usize, client: &Client, input: Input) -> Operation<Input, bool> {
-    let call = client.ctx.history_time();
+    let call = client.ctx.progress().history_time();
     let output = client.call(input.0, input.1);
-    Operation { client: number, input, call, output, ret: client.ctx.history_time() }
+    Operation { client: number, input, call, output, ret: client.ctx.progress().history_time() }
 }
 
 /// Makes random calls, with pauses of up to `pause`. Returns the history of the calls.
@@ -87,7 +87,7 @@ fn random_failure_X() {
             let (result, finding) = check(ctx, &history);
             // The report shows the end of the run, so stop at the first history that fails.
             if !matches!(result, CheckResult::Passed) {
-                return ctx.post_run_check_with(move || (result, finding));
+                return ctx.state().post_run_check_with(move || (result, finding));
             }
         }
     });
@@ -127,7 +127,7 @@ pub(crate) fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> (Check
             let mut page = Vec::new();
             let written = Page::new(&Locks, history, &report).write(&mut page);
             written.expect("a write to memory cannot fail");
-            ctx.attach("history.html", || page);
+            ctx.report().attach("history.html", || page);
             let at = report.partitions.iter().find_map(|lock| lock.culprit(history));
             let wrong = &history[at.expect("a call fits no order")];
             finding = finding.key(wrong.input.1);

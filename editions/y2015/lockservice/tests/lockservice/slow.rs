@@ -15,7 +15,7 @@ fn slow_server_X() {
         ctx.checks_rules("lockservice:6,1,2");
         let faults = Faults::new(ctx);
         let h = Harness::new(ctx, reference());
-        let (slow, other) = ctx.each_of(&[(BACKUP, PRIMARY), (PRIMARY, BACKUP)]);
+        let (slow, other) = ctx.cases().each_of(&[(BACKUP, PRIMARY), (PRIMARY, BACKUP)]);
         let client = h.client();
         faults.inject(Kind::Pause.of(h.servers().server_id(slow)), 3 * SECOND);
         client.run(&[(Lock, "a", true), (Lock, "b", true), (Lock, "c", true)]);
@@ -35,13 +35,13 @@ fn late_forward_X() {
         let [primary, backup] = [PRIMARY, BACKUP].map(|server| h.servers().server_id(server));
         let [one, two] = [h.client(), h.client()];
         let orders = [[(Lock, "a"), (Unlock, "a")], [(Unlock, "a"), (Lock, "a")]];
-        let (calls, [before, after]) = (ctx.each_of(&orders), ctx.each_of(&orders));
+        let (calls, [before, after]) = (ctx.cases().each_of(&orders), ctx.cases().each_of(&orders));
         let mut history = vec![record(1, &two, before)];
         faults.set([Kind::Bursts.of(backup).against(primary).up_to(SECOND)]);
         let late = ctx.spawn("client 0", move || calls.map(|call| record(0, &one, call)));
         sleep(ms(10));
         // If the primary is deleted, its client's call fails at once. Otherwise it still replies.
-        if ctx.each_of(&[false, true]) {
+        if ctx.cases().each_of(&[false, true]) {
             h.servers().network().delete_server(h.servers().names()[PRIMARY].clone());
         }
         h.servers().kill(PRIMARY);
@@ -51,6 +51,6 @@ fn late_forward_X() {
         history.extend(late.join());
         history.push(record(1, &two, before));
         let verdict = check(ctx, &history);
-        ctx.post_run_check_with(move || verdict);
+        ctx.state().post_run_check_with(move || verdict);
     });
 }

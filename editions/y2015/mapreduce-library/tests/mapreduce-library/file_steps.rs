@@ -6,7 +6,7 @@
 use std::ffi::{CStr, c_char, c_int};
 use std::fs;
 
-use tester::note_detail;
+use tester::unstable::note_detail;
 
 use crate::harness::FOLDER_PREFIX;
 

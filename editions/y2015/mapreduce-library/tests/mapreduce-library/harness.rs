@@ -10,7 +10,8 @@ use labrt::thread;
 use labrt::time::Duration;
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, Parallelism, WorkerSpec};
 use tempfile::TempDir;
-use tester::{Columns, Context, Net, RunOptions, TestNetwork, ensure, ensure_eq, fail};
+use tester::unstable::RunOptions;
+use tester::{Columns, Context, Net, TestNetwork, ensure, ensure_eq, fail};
 
 /// The inputs of the course's tests contain all numbers from 0 to `NUMBERS - 1`.
 const NUMBERS: usize = 100_000;
@@ -20,12 +21,13 @@ pub(crate) const FOLDER_PREFIX: &str = ".mr-library-job-";
 
 /// Creates the folder of a job.
 pub(crate) fn job_folder() -> TempDir {
-    tester::programs::temp_folder(|| TempDir::with_prefix(FOLDER_PREFIX)).expect("a folder")
+    tester::unstable::programs::temp_folder(|| TempDir::with_prefix(FOLDER_PREFIX))
+        .expect("a folder")
 }
 
 /// Emits each word, without a value.
 pub(crate) fn map(file: &str, contents: &str) -> Vec<KeyValue> {
-    tester::note_detail(|| format!("calls Map for {file} ({} bytes)", contents.len()));
+    tester::unstable::note_detail(|| format!("calls Map for {file} ({} bytes)", contents.len()));
     let pair = |word: &str| KeyValue { key: word.into(), value: String::new() };
     contents.split_whitespace().map(pair).collect()
 }
@@ -71,7 +73,7 @@ impl Harness {
         ctx.set_columns(Columns::None);
         let owner = TestNetwork::new(ctx, Net::Reliable);
         let network = owner.network().clone();
-        ctx.at_end(move || drop(owner));
+        ctx.state().at_end(move || drop(owner));
         watch_progress(ctx, folder.path());
         Harness { folder, job, network, numbers: count, map }
     }
@@ -99,7 +101,7 @@ impl Harness {
         budget: Option<u64>,
         parallelism: Option<Arc<Parallelism>>,
     ) {
-        tester::note_detail(|| format!("starts worker{number} with budget={budget:?}"));
+        tester::unstable::note_detail(|| format!("starts worker{number} with budget={budget:?}"));
         let folder = self.folder.path().to_owned();
         let worker = WorkerSpec { map: self.map, reduce, folder, budget, parallelism };
         worker.run(&self.network, "master", &format!("worker{number}"));
@@ -169,9 +171,9 @@ pub(crate) fn count_files(folder: &Path) -> usize {
 /// Extends the test's time limit while the job makes progress. The thread ends when the job
 /// stalls, so that the simulator can report a deadlock.
 fn watch_progress(ctx: &Context, folder: &Path) {
-    ctx.extend_limit_on_progress();
+    ctx.progress().extend_limit_on_progress();
     let (running, ended) = bounded::<()>(0);
-    ctx.at_end(move || drop(running));
+    ctx.state().at_end(move || drop(running));
     let test = ctx.clone();
     let folder = folder.to_owned();
     let mut files = count_files(&folder);
@@ -181,7 +183,7 @@ fn watch_progress(ctx: &Context, folder: &Path) {
             if files == before {
                 return;
             }
-            test.note_progress();
+            test.progress().note_progress();
         }
     });
 }

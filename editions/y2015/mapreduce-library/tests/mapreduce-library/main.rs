@@ -21,4 +21,4 @@ mod numbers;
 mod splitting;
 mod torture;
 
-tester::parts![("1A", 2), ("1B", 1), ("1C", 3), ("1D", 4), ("1E", 1)];
+tester::unstable::parts![("1A", 2), ("1B", 1), ("1C", 3), ("1D", 4), ("1E", 1)];

@@ -96,13 +96,13 @@ fn lost_replies_X() {
 fn slow_and_missing_workers_X() {
     tester::test("Test: slow and missing workers", |ctx| {
         ctx.checks_rules("mapreduce-library:7,5,6,8");
-        let mut h = Harness::of(ctx, 100, ctx.each_of(&[1, 2, 5]), 3);
+        let mut h = Harness::of(ctx, 100, ctx.cases().each_of(&[1, 2, 5]), 3);
         let master = h.distributed();
         h.map = |file, contents| {
             sleep(LONG);
             map(file, contents)
         };
-        h.worker(0, Some(ctx.each_of(&[1, 2])));
+        h.worker(0, Some(ctx.cases().each_of(&[1, 2])));
         h.map = map;
         for worker in 1..=120 {
             sleep(Duration::from_millis(100));

@@ -94,4 +94,4 @@ fn concurrent_unreliable_2013() {
     });
 }
 
-tester::parts![("4B", 5), ("2013", 3), ("2014", 3), ("X", 10)];
+tester::unstable::parts![("4B", 5), ("2013", 3), ("2014", 3), ("X", 10)];

@@ -29,7 +29,7 @@ fn unreliable_4A() {
             ctx.spawn(format!("client {gid}"), move || {
                 join(&clerk, gid + 1000, ["a", "b", "c"]);
                 join(&clerk, gid, ["a", "b", "c"]);
-                test.note_progress();
+                test.progress().note_progress();
                 leave(&clerk, gid + 1000);
                 network.set_deaf(deaf, true);
             })

@@ -27,7 +27,8 @@
 use std::sync::Arc;
 
 use paxos_shardmaster::{Clerk, Config, ShardMaster};
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, ensure, ensure_eq, trace_call};
+use tester::unstable::trace_call;
+use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup, ensure, ensure_eq};
 
 /// The number of servers.
 pub(crate) const SERVERS: usize = 3;
@@ -74,7 +75,7 @@ pub(crate) fn clerk_of(masters: &Masters, servers: impl IntoIterator<Item = usiz
     let ends = masters.clerk_ends();
     ends.connect(0..masters.n());
     let known = servers.into_iter().map(|i| ends.ends()[i].clone()).collect();
-    Arc::new(masters.context().construct("a clerk", true, || Clerk::new(known)))
+    Arc::new(masters.context().report().construct("a clerk", true, || Clerk::new(known)))
 }
 
 /// Makes a clerk for each server.

@@ -17,4 +17,4 @@ mod search;
 mod sweeps;
 mod walk;
 
-tester::parts![("4A", 3), ("X", 4)];
+tester::unstable::parts![("4A", 3), ("X", 4)];

@@ -9,7 +9,7 @@ use labrt::time::Duration;
 use paxos_shardmaster::{Clerk, Config, N_SHARDS};
 use tester::clients::{Store, check_outages};
 use tester::faults::{Crashes, Faults, Parties, Walk};
-use tester::shares::{self, Change};
+use tester::unstable::rebalancing::{self, Change};
 use tester::{Context, Helper, ensure, ensure_eq};
 
 use crate::harness::{
@@ -96,7 +96,7 @@ fn small_cases(clerk: &Clerk) {
         make(change);
     }
     // Each call is an agreement of three servers, so a fourth group would cost too much.
-    shares::try_all(3, make);
+    rebalancing::try_all(3, make);
 }
 
 /// Queries the newest number and higher ones. A group polls with the next number.
@@ -191,7 +191,7 @@ fn balance_X() {
             config = next;
         }
         present.into_iter().for_each(|gid| leave(&clerk, gid));
-        ctx.set_limit(shares::TIME_LIMIT);
+        ctx.set_limit(rebalancing::TIME_LIMIT);
         check_high_numbers(&clerk, &query(&clerk, None));
         small_cases(&clerk);
         let clerk = clerk_of(&masters, [0]);

@@ -16,7 +16,7 @@ use tester::{CountingAllocator, ensure, ensure_eq, rand_value};
 
 use crate::harness::{Group, reference};
 
-tester::parts![("3A", 1)];
+tester::unstable::parts![("3A", 1)];
 
 #[global_allocator]
 static ALLOCATOR: CountingAllocator = CountingAllocator::new();

@@ -104,7 +104,7 @@ fn many(ctx: &Context, make: MakePeer, window: u64, reliable: bool) {
         while seq >= window && group.decided(seq - window) < 3 {
             sleep(Duration::from_millis(20));
         }
-        ctx.note_progress();
+        ctx.progress().note_progress();
         group.all().for_each(|i| group.start(i, seq, seq * 10 + i as u64));
     }
     while !(1..INSTANCES).all(|seq| group.decided(seq) == 3) {

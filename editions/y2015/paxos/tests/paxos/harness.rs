@@ -29,7 +29,7 @@ use labrpc::Service;
 use labrt::thread::{on_behalf_of, sleep};
 use labrt::time::Duration;
 use paxos::{Fate, Paxos};
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 use tester::{
     Cluster, Context, Factory, Net, Node, Setup, TestNetwork, Watch, ensure, fail, watch,
 };
@@ -94,7 +94,7 @@ impl Node for PaxosPeer {
     }
 
     fn describe(&self) -> Option<String> {
-        tester::optional!(describe, Paxos, &self.paxos)
+        tester::unstable::optional!(describe, Paxos, &self.paxos)
     }
 }
 
@@ -112,7 +112,7 @@ impl Peer for PaxosPeer {
     fn status(&self, seq: u64) -> Fate {
         on_behalf_of(self.id, || {
             let fate = self.paxos.status(seq);
-            tester::note_detail(|| match &fate {
+            tester::unstable::note_detail(|| match &fate {
                 // A value can have megabytes.
                 Fate::Decided(value) => {
                     format!(
@@ -140,7 +140,7 @@ impl Peer for PaxosPeer {
     fn max(&self) -> Option<u64> {
         on_behalf_of(self.id, || {
             let max = self.paxos.max();
-            tester::note_detail(|| format!("max() ⇒ {max:?}"));
+            tester::unstable::note_detail(|| format!("max() ⇒ {max:?}"));
             max
         })
     }
@@ -148,13 +148,13 @@ impl Peer for PaxosPeer {
     fn min(&self) -> u64 {
         on_behalf_of(self.id, || {
             let min = self.paxos.min();
-            tester::note_detail(|| format!("min() ⇒ {min:?}"));
+            tester::unstable::note_detail(|| format!("min() ⇒ {min:?}"));
             min
         })
     }
 
     fn view(&self) -> Option<Views> {
-        let shown = tester::optional!(view, Paxos, &self.paxos, paxos, View, Views)?;
+        let shown = tester::unstable::optional!(view, Paxos, &self.paxos, paxos, View, Views)?;
         let views = shown.into_iter().map(|view| View {
             seq: view.seq,
             promised: view.promised,
@@ -185,7 +185,7 @@ impl Group {
         let rules = rules::all()
             .explain(move |memory, step, servers| rules::find_cause(memory, step, servers, &logs));
         group.cluster.check_rules(rules, |peer| peer.view());
-        ctx.suggest_search();
+        ctx.report().suggest_search();
         group
     }
 
@@ -266,7 +266,7 @@ impl Group {
         }
         let decided = self.decided(seq);
         if decided >= wanted {
-            return self.cluster.context().add_op();
+            return self.cluster.context().progress().add_op();
         }
         let mut servers = Vec::from_iter(self.all());
         servers.retain(|&i| {

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use labrt::time::Duration;
 use paxos::Fate;
 use tester::faults::sweep::Scene;
-use tester::faults::{Class, Crashes, Faults, Walk};
-use tester::{Context, LateRequests, ms};
+use tester::faults::{Class, Crashes, Faults, LateRequests, Walk};
+use tester::{Context, ms};
 
 use crate::harness::{Group, reference};
 use crate::services::Services;
@@ -20,7 +20,7 @@ const ANNOUNCING: Duration = ms(200);
 
 /// Allows only the faults that deliver a request late.
 fn late_requests(ctx: &Context, group: &Group) -> Walk<'static> {
-    ctx.asks_more(LateRequests::RULE);
+    ctx.report().asks_more(LateRequests::RULE);
     let walk = Walk::new(ctx).over(Arc::clone(group.cluster()), Crashes::Never);
     walk.without(Class::Losses).without(Class::Delays).without(Class::Doubles)
 }

@@ -33,4 +33,4 @@ mod services;
 mod sweeps;
 mod torture;
 
-tester::parts![("3A", 11)];
+tester::unstable::parts![("3A", 11)];

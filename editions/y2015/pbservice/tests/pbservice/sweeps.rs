@@ -3,7 +3,7 @@
 //! The service survives only one failure at a time, and each workload already has one. So no
 //! injected fault crashes a server.
 
-use tester::clients::cast::{BUSY, Cast, NEW, keep_busy, reader_of};
+use tester::clients::workload::{BUSY, NEW, WorkloadClients, keep_busy, reader_of};
 use tester::faults::{Crashes, Faults, Kind, Parties, Walk};
 use viewservice::PING_INTERVAL;
 
@@ -22,7 +22,7 @@ fn sweep_new_primary_X() {
         let (old, new) = h.roles();
         let cut = Kind::Partition.of(h.servers().server_id(old));
         let views = || h.clerks().all();
-        let mut cast = Cast::new(h.clerks(), 5);
+        let mut cast = WorkloadClients::new(h.clerks(), 5);
         let walk = Walk::new(ctx).over(h.servers(), Crashes::Never);
         let read = reader_of(h.clerks(), &[BUSY, NEW]);
         walk.sweep_with_readers(100, read, |scene| {
@@ -59,7 +59,7 @@ fn sweep_new_backup_X() {
         const CLIENTS: usize = 4;
         Faults::new(ctx);
         let h = Harness::with_primary(ctx, reference(), 2);
-        let mut cast = Cast::new(h.clerks(), CLIENTS + 1);
+        let mut cast = WorkloadClients::new(h.clerks(), CLIENTS + 1);
         cast.start(h.clerks().all(), |client| client.put(NEW, "x"));
         h.servers().restart(1);
         let walk = Walk::new(ctx).over(h.servers(), Crashes::Never);

@@ -21,7 +21,8 @@
 use std::sync::Arc;
 
 use labrt::thread::sleep;
-use tester::{Cluster, Columns, Context, Factory, Links, Net, Node, TestNetwork, ensure_eq, fail};
+use tester::unstable::Links;
+use tester::{Cluster, Columns, Context, Factory, Net, Node, TestNetwork, ensure_eq, fail};
 use viewservice::{Clerk, PING_INTERVAL, View, ViewServer};
 
 /// Makes the view server of a test.

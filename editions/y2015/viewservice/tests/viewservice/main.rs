@@ -15,4 +15,4 @@ mod mine;
 mod random;
 mod sweeps;
 
-tester::parts![("2A", 9), ("X", 8)];
+tester::unstable::parts![("2A", 9), ("X", 8)];

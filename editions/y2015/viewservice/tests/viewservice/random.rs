@@ -202,7 +202,7 @@ fn dead_idle_server_X() {
             // With a dead backup in between, the number would be higher.
             h.check(survivor, None, before + 1);
         }
-        if ctx.each_of(&[false, true]) {
+        if ctx.cases().each_of(&[false, true]) {
             b.ping(0);
         } else {
             keep_alive(&h, &[]);
@@ -303,7 +303,7 @@ fn outage_X() {
         }
         let view = h.view();
         let context = ctx.clone();
-        let outage = ctx.spawn("outage", move || tester::wait_out_outage(&context));
+        let outage = ctx.spawn("outage", move || tester::unstable::wait_out_outage(&context));
         while !outage.is_finished() {
             ensure_eq!(
                 backup.ping(view.viewnum),

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use tester::clients::play::{Outcome, Parties, ServiceLab};
-use tester::for_suites::Shared;
 use tester::scenario::{Command, Lab, Painter, Stage, States};
+use tester::unstable::Shared;
 use tester::{Cluster, Net, Node};
 
 use crate::harness::{Clerk, Harness, clerk, harness, reference};

@@ -46,7 +46,7 @@ fn walk(ctx: &Context, make: MakeServer, limits: &[Option<usize>]) {
 fn one_server_X() {
     tester::test("Test: one server", |ctx| {
         ctx.checks_rules("kvraft1:7");
-        ctx.asks_more(tester::ONE_SERVER_RULE);
+        ctx.report().asks_more(tester::unstable::ONE_SERVER_RULE);
         Faults::new(ctx);
         harness(ctx, reference(), 1, Net::Reliable, Some(1000)).walk(1, Crashes::Restart);
     });
@@ -80,7 +80,7 @@ fn restored_state_X() {
 fn certain_results_X() {
     tester::test("Test: a result that is certain does not become Maybe", |ctx| {
         ctx.checks_rules("kvraft1:11,7");
-        ctx.asks_more(tester::ONE_SERVER_RULE);
+        ctx.report().asks_more(tester::unstable::ONE_SERVER_RULE);
         Faults::new(ctx);
         let h = harness(ctx, reference(), 1, Net::Reliable, None);
         check_certain_results(h.cluster(), &h.make_clerk([0]));

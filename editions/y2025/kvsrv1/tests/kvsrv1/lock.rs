@@ -12,8 +12,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
+use tester::unstable::trace_call;
 use tester::versioned::{Client, KvError};
-use tester::{Context, Helper, Net, fail, randstring, trace_call};
+use tester::{Context, Helper, Net, fail, randstring};
 
 use self::holders::Holders;
 use crate::harness::{Clerk, MakeServer, harness, reference};

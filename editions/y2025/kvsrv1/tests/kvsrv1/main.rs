@@ -10,4 +10,4 @@ mod mine;
 mod service;
 mod torture;
 
-tester::parts![("2", 9)];
+tester::unstable::parts![("2", 9)];

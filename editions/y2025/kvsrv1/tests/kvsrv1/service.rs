@@ -52,8 +52,9 @@ fn explain_maybes(ctx: &Context, version: u64, copies: u64) {
         "the test repeats its put at version {version}, because the clerk keeps returning Maybe"
     ));
     if copies == 1 {
-        let rule = tester::programs::broken_sentence("kvsrv1:5", 0);
-        ctx.explain_broken_rule(format!("{rule}\n  put returned Maybe after its first copy"));
+        let rule = tester::unstable::programs::broken_sentence("kvsrv1:5", 0);
+        ctx.report()
+            .explain_broken_rule(format!("{rule}\n  put returned Maybe after its first copy"));
     }
 }
 

@@ -3,10 +3,10 @@
 use std::sync::Arc;
 
 use labrpc::Latency;
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::clients::cast::BUSY;
+use tester::clients::workload::BUSY;
 use tester::clients::{Mix, Store, check_client_outages};
 use tester::faults::{CALL_TIMEOUT, Class, Crashes, Faults, Kind, Parties, Walk};
 use tester::versioned::{KvError, check_certain_results, check_unusual_arguments};
@@ -49,7 +49,7 @@ fn races_X() {
         for version in 0..50 {
             // At first each thread stalls before each lock, so all handlers pass one lock before any
             // takes the next. Only the first race creates the key, so it must not depend on luck.
-            stall::set((version < 2).then(|| Arc::new(|_: &Stop| ms(1)) as _));
+            stall::set((version < 2).then(|| Arc::new(|_: &StallPoint| ms(1)) as _));
             let puts = h.spawn_clients(4, move |_, client| client.put("k", "same", version));
             let mut results = Vec::from_iter(puts.into_iter().map(Helper::join));
             results.sort_by_key(Result::is_err);
@@ -224,7 +224,7 @@ fn slow_holder_X() {
             clerk.acquire(&clerk.new_lock("a"));
             shared.check(None);
         });
-        tester::wait_out_outage(ctx);
+        tester::unstable::wait_out_outage(ctx);
         clerk.release(&lock);
         waiters.into_iter().for_each(Helper::join);
     });

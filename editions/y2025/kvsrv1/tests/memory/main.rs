@@ -19,7 +19,7 @@ use tester::{Net, ensure, ensure_eq, rand_value};
 
 use harness::{harness, reference};
 
-tester::parts![("2", 1)];
+tester::unstable::parts![("2", 1)];
 
 #[global_allocator]
 static ALLOCATOR: tester::CountingAllocator = tester::CountingAllocator::new();

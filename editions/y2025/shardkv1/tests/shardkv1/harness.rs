@@ -36,7 +36,6 @@ mod ctrler;
 mod load;
 mod nodes;
 mod puts;
-#[doc(hidden)]
 pub(crate) mod small;
 mod table;
 
@@ -47,12 +46,12 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::sync::Mutex;
 use labrt::thread;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
-use tester::for_suites::Shared;
+use tester::faults::LateRequests;
 pub(crate) use tester::ms;
+use tester::unstable::Links;
+use tester::unstable::Shared;
 use tester::versioned::{self, Client};
-use tester::{
-    Amount, Cluster, Columns, Context, Helper, LateRequests, Links, Net, Node, TestNetwork, ensure,
-};
+use tester::{Amount, Cluster, Columns, Context, Helper, Net, Node, TestNetwork, ensure};
 
 pub(crate) use controller::{Controller, PAUSE, Stopped, join_or_leave};
 pub(crate) use load::Load;
@@ -200,7 +199,7 @@ impl Harness {
         max_raft_state: Option<usize>,
     ) -> Self {
         ctx.set_columns(Columns::Operations);
-        ctx.set_shard_of(key2shard);
+        ctx.report().set_shard_of(key2shard);
         let test_network = TestNetwork::new(ctx, net);
         let store = Cluster::on(&test_network, &prefix(STORE), 1, |_| nodes::store());
         let world = Arc::new(World {

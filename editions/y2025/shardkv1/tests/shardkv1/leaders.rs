@@ -8,9 +8,9 @@ use tester::clients::{
     RandomCalls, Store, Unanswered, WaitingCalls, check_dead_server, check_outages,
     check_reads_at_old_leaders, parties,
 };
-use tester::faults::{Faults, Kind, Parties};
+use tester::faults::{Faults, Kind, Parties, SaveAlarm};
 use tester::versioned::{check_certain_results, check_unusual_arguments};
-use tester::{Amount, Net, SaveAlarm};
+use tester::{Amount, Net};
 
 use crate::harness::{Gid, Harness, Load, World, ms, names, reference};
 use crate::sweeps::{KEY, give_shard};
@@ -55,7 +55,7 @@ fn stale_reads_X() {
 fn certain_results_X() {
     tester::test("Test: a result that is certain does not become Maybe", |ctx| {
         ctx.checks_rules("shardkv1:18");
-        ctx.asks_more(tester::ONE_SERVER_RULE);
+        ctx.report().asks_more(tester::unstable::ONE_SERVER_RULE);
         Faults::new(ctx);
         let h = Harness::new(ctx, reference(), Net::Reliable, None);
         h.start_group_of(GID_1, 1);

@@ -116,7 +116,7 @@ fn outage_X() {
         h.start_group(gid);
         h.shut_down(gid);
         let change = ctx.spawn("controller", move || controller.join(gid));
-        tester::wait_out_outage(ctx);
+        tester::unstable::wait_out_outage(ctx);
         h.start(gid);
         change.join();
         h.controller().init();

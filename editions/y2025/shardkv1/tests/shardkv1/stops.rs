@@ -146,7 +146,7 @@ fn departed_group_X() {
         }
         h.controller().leave_or_fail([gid]);
         let last = h.controller().query();
-        ctx.hint_if_stuck(format!(
+        ctx.report().hint_if_stuck(format!(
             "group {gid} has left and is switched off; a controller that gets no reply must check \
              whether another one has completed its change"
         ));

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use shardkv1::shardcfg::{GID_1, key2shard};
-use tester::clients::cast::reader_of;
+use tester::clients::workload::reader_of;
 use tester::clients::{RandomCalls, Store};
 use tester::faults::sweep::Scene;
 use tester::faults::{Class, Crashes, Faults, Walk, one_of};

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use labrt::thread::{self, Process, Program};
-use tester::programs::Shared;
+use tester::unstable::Shared;
 
 #[derive(Default)]
 struct OutputRecorder(Shared<Vec<String>>);

@@ -2,7 +2,7 @@
 
 use record::description::Change;
 
-use super::KeyHistory;
+use super::KeyTracker;
 use crate::selection::named::Named;
 use crate::steps::{Kind, ServerChange};
 use crate::text::heuristics;
@@ -13,10 +13,10 @@ const RECENT_CHANGES: usize = 3;
 /// The transfer that has lost the key, and its two neighbours.
 const TRANSFERS_AROUND_LOSS: usize = 3;
 
-impl KeyHistory<'_> {
+impl KeyTracker<'_> {
     /// `ranked` has the other steps that the report may show.
     pub(super) fn named_steps(&self, ranked: &[usize]) -> Named {
-        let KeyHistory { run, target, .. } = *self;
+        let KeyTracker { run, target, .. } = *self;
         let marked = Some(target.read).filter(|&it| run[it].is_panic());
         let mut named = Named { marked, ..Named::default() };
         if !target.has_keys {
@@ -58,7 +58,7 @@ impl KeyHistory<'_> {
     /// that has removed a suspect write. Adds the last change by another server's call, anywhere.
     /// But if that server has got the write's value twice, returns only these two steps.
     fn value_changes(&self) -> Vec<usize> {
-        let KeyHistory { run, target, .. } = *self;
+        let KeyTracker { run, target, .. } = *self;
         let read = &run[target.read];
         let lost = self.suspect_writes.first().and_then(|write| write.value).unwrap_or_default();
         let is_lost = read.reply.as_ref().is_some_and(|it| !it.contains(lost));

@@ -42,7 +42,7 @@ pub fn register(name: &'static str, main: EntryPoint) {
 }
 
 /// In a child, serves the test and never returns.
-pub(crate) fn serve_if_child() {
+pub fn serve_if_child() {
     if std::env::var_os(CHILD_ENV_VAR).is_none() {
         return;
     }

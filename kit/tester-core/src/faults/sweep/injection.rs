@@ -6,7 +6,7 @@ use crate::faults::Kind;
 
 /// A fault at an injection point of a workload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Injection {
+pub struct Injection {
     /// The index of the injection point, in the order in which the run reaches the points. A fault
     /// changes the rest of its run. So with faults at 10 and 50, the second index counts the points
     /// of the run that has the first fault.

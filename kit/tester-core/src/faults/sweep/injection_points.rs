@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use labrt::stall::{self, Stop};
+use labrt::stall::{self, StallPoint};
 use labrt::time::{self, Duration};
 
 use super::late_copies::{self, AnsweredRequest};
@@ -17,7 +17,7 @@ use crate::run::options::{RunOptions, TrialBudget};
 #[derive(Clone, Copy)]
 pub(in crate::faults) enum Point<'a> {
     /// A thread is about to lock, to use an atomic, to send or to start.
-    Stop(&'a Stop),
+    Thread(&'a StallPoint),
     /// A request or a reply is about to leave `from`. `None` stands for a client.
     Message { is_request: bool, method: &'a str, bytes: u64, from: Party, to: Party },
     /// A server is about to save.
@@ -30,7 +30,7 @@ impl Point<'_> {
     fn possible_faults(&self) -> &'static [Kind] {
         use Kind::*;
         match self {
-            Point::Stop(_) => &[Stall],
+            Point::Thread(_) => &[Stall],
             Point::Message { is_request: true, .. } => {
                 &[LostRequests, HeldRequests, Late, Doubled, OneWay, Deaf, Crash, Death]
             }
@@ -43,7 +43,7 @@ impl Point<'_> {
 
     pub(super) fn acting_party(&self) -> Party {
         match *self {
-            Point::Stop(stop) => stop.server,
+            Point::Thread(stop) => stop.server,
             Point::Message { from, .. } => from,
             Point::Save(server) => Some(server),
         }
@@ -54,7 +54,7 @@ impl Point<'_> {
         let name = |party: Party| party.map_or("a client".to_owned(), |id| format!("S{id}"));
         let who = name(self.acting_party());
         let (is_request, method, to) = match *self {
-            Point::Stop(Stop { site, .. }) => {
+            Point::Thread(StallPoint { site, .. }) => {
                 let file = printing::with_slashes(site.file());
                 return format!("a thread of {who} stalls before {file}:{}", site.line());
             }
@@ -125,7 +125,7 @@ impl Scope {
                 let (caller, called) = if is_request { (from, to) } else { (to, from) };
                 is_victim(called) && (caller.is_some() || is_victim(caller))
             }
-            (_, Point::Stop(stop)) => is_victim(party) && !labrt::is_framework(stop.site.file()),
+            (_, Point::Thread(stop)) => is_victim(party) && !labrt::is_framework(stop.site.file()),
             (_, Point::Save(_)) => false,
         };
         fits && self.kinds.contains(&kind) && !party.is_some_and(is_down)
@@ -173,7 +173,7 @@ impl Kind {
 
 impl Faults {
     pub(super) fn begin_workload(&self, scope: Scope, runs: u64) {
-        let earlier = scope.context.trial().with(|trial| trial.run_budget.replace(runs));
+        let earlier = scope.context.cases().trial.with(|trial| trial.run_budget.replace(runs));
         assert!(earlier.is_none(), "a test has one sweep");
         // In real time, the numbering of points differs between runs.
         if labrt::clock() == labrt::Clock::Virtual {
@@ -192,7 +192,7 @@ impl Faults {
     pub(super) fn add_restart_step(&self) -> bool {
         self.0.workload.with(|workload| {
             let Some(ActiveWorkload { scope, ongoing, .. }) = workload else { return false };
-            scope.context.trial().with(|trial| trial.candidates.has_restart = true);
+            scope.context.cases().trial.with(|trial| trial.candidates.has_restart = true);
             ongoing.iter().any(|fault| matches!(fault.resource, HeldResource::Copies(..)))
         })
     }
@@ -230,7 +230,7 @@ impl Faults {
             Some(active.scope.context.clone())
         });
         let Some(context) = context else { return };
-        if context.trial().with(|trial| trial.injected_count > 0) {
+        if context.cases().trial.with(|trial| trial.injected_count > 0) {
             return;
         }
         let text = format!("even without faults, the test never observed that {situation}");
@@ -245,7 +245,7 @@ impl Faults {
         let now = time::peek();
         let ended = self.0.workload.with(|workload| {
             let ActiveWorkload { scope, ongoing, .. } = workload.as_mut()?;
-            scope.context.trial().with(|trial| trial.candidates.record_step(now));
+            scope.context.cases().trial.with(|trial| trial.candidates.record_step(now));
             ongoing.iter_mut().for_each(|fault| fault.steps_left -= 1);
             let ended = Vec::from_iter(ongoing.extract_if(.., |fault| fault.steps_left == 0));
             Some((scope.context.clone(), ended))
@@ -293,7 +293,7 @@ impl ActiveWorkload {
         self.point_count += 1;
         let is_allowed = |kind: &Kind| self.scope.allows(*kind, point, faults);
         let kinds = point.possible_faults().iter().copied();
-        self.scope.context.trial().with(|trial| {
+        self.scope.context.cases().trial.with(|trial| {
             let Some(&next) = trial.faults.get(trial.injected_count) else {
                 if trial.collects_candidates {
                     trial.candidates.add(number, point, kinds.filter(is_allowed), &self.scope);
@@ -330,7 +330,7 @@ impl ActiveWorkload {
             .context
             .log_incident(Incident::now(IncidentKind::Sweep { name: name.clone(), text }));
         let resource = match (kind, *point) {
-            (_, Point::Stop(stop)) => HeldResource::Thread(stop.thread),
+            (_, Point::Thread(stop)) => HeldResource::Thread(stop.thread),
             (Kind::OneWay | Kind::Deaf, Point::Message { from: Some(from), to: Some(to), .. }) => {
                 HeldResource::LinkCut(kind.of(to).against(from))
             }

@@ -32,7 +32,6 @@ pub(in crate::faults) struct AnsweredRequest {
 }
 
 /// The answered requests between two sets of servers. Dropping it ends the recording.
-#[doc(hidden)]
 pub struct KeptRequests(Arc<RequestLog>);
 
 pub(in crate::faults) struct RequestLog {
@@ -71,7 +70,6 @@ impl KeptRequests {
 
 impl Faults {
     /// From now on, keeps the answered requests between these servers, in both directions.
-    #[doc(hidden)]
     pub fn keep_requests(&self, one: Parties, other: Parties) -> KeptRequests {
         let log = Arc::new(RequestLog { sides: [one, other], requests: Shared::default() });
         self.0.kept_requests.with(|kept| *kept = Arc::downgrade(&log));

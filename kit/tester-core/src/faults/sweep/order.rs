@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use labrt::Generator;
-use labrt::stall::Stop;
+use labrt::stall::StallPoint;
 use labrt::time::{self, Duration};
 
 use super::{Injection, MAX_DURATION, Point, Scope};
@@ -68,7 +68,7 @@ impl Candidate {
 
 /// The faults that a run could have.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Candidates {
+pub struct Candidates {
     entries: Vec<Candidate>,
     /// The points for [`Kind::Repeated`]: only the first reply of each RPC method, such as `Put`.
     /// That is enough, because one such fault repeats many requests of the method.
@@ -98,11 +98,11 @@ impl Candidates {
         scope: &Scope,
     ) {
         let stall_family =
-            if let Point::Stop(stop) = point { Some(self.classify_stall(stop)) } else { None };
+            if let Point::Thread(stop) = point { Some(self.classify_stall(stop)) } else { None };
         // The site of a save is the thread's last two stall points. Most Rafts save at one line in
         // `persist`, so that line alone could not tell the save of a vote from that of an entry.
         let (site_hash, context_hash) = match *point {
-            Point::Stop(stop) => (hash(stop.place), hash(stop.server)),
+            Point::Thread(stop) => (hash(stop.place), hash(stop.server)),
             Point::Message { method, bytes, from, to, .. } => {
                 (hash(method), hash((from, to, bytes)))
             }
@@ -140,7 +140,7 @@ impl Candidates {
     }
 
     /// Records that a thread reached a stall point, and returns the family of a stall there.
-    fn classify_stall(&mut self, stop: &Stop) -> FaultFamily {
+    fn classify_stall(&mut self, stop: &StallPoint) -> FaultFamily {
         if stop.has_waited {
             self.recent_lockers.remove(&stop.thread);
         }
@@ -162,7 +162,7 @@ impl Candidates {
         }
     }
 
-    pub(crate) fn in_trial_order(&self, rng: &mut Generator) -> Vec<Injection> {
+    pub fn in_trial_order(&self, rng: &mut Generator) -> Vec<Injection> {
         self.interleave_families(rng)
             .into_iter()
             .map(|(entry, steps)| entry.injection(steps))
@@ -174,7 +174,7 @@ impl Candidates {
     /// The sample has each kind of fault at each site in the code under test: once briefly, and
     /// once for longer if the kind can last. For example, a lock that a timer takes a hundred times
     /// gets one brief and one long stall. The other stalls at this lock come after the sample.
-    pub(crate) fn ordered_for_coverage(&self, rng: &mut Generator) -> (Vec<Injection>, u64) {
+    pub fn ordered_for_coverage(&self, rng: &mut Generator) -> (Vec<Injection>, u64) {
         let mut covered = BTreeSet::new();
         let mut first = Vec::new();
         let mut rest = Vec::new();
@@ -190,7 +190,7 @@ impl Candidates {
     }
 
     /// Returns the faults that deliver late copies: one for each method and each later step.
-    pub(crate) fn late_copies(&self) -> Vec<Injection> {
+    pub fn late_copies(&self) -> Vec<Injection> {
         let last = self.step_start_times.len() + usize::from(self.has_restart);
         let mut all = Vec::new();
         for entry in &self.first_replies {

@@ -8,7 +8,7 @@ use porcupine::Operation;
 
 use super::history::{Calls, History, RecordedCall};
 use super::linearizability;
-use crate::for_suites::{note_client, note_operation};
+use crate::unstable::{note_client, note_operation};
 use crate::{ClerkEnds, Context, note_result};
 
 /// A clerk and its connections.
@@ -56,7 +56,7 @@ impl<C, R: Calls> Client<C, R> {
     pub fn done(&self, reply: &dyn fmt::Display) {
         log::debug!(target: "CLNT", "{} receives {reply}", thread::label());
         note_result(|| reply.to_string());
-        self.context.add_op();
+        self.context.progress().add_op();
     }
 
     /// Calls `read` with the operations that all clients have recorded so far.
@@ -68,7 +68,6 @@ impl<C, R: Calls> Client<C, R> {
     }
 
     /// The test of this client.
-    #[doc(hidden)]
     pub fn context(&self) -> &Context {
         &self.context
     }

@@ -33,7 +33,7 @@ pub fn check_dead_server<N: Node, S: Store>(
         jobs.push((name, move || call(&client, &key, "new")));
     }
 
-    let dead = context.each_of(&Vec::from_iter(0..group.n()));
+    let dead = context.cases().each_of(&Vec::from_iter(0..group.n()));
     group.crash(dead);
     for (number, (name, job)) in jobs.into_iter().enumerate() {
         let what = format!("{name} to return while only S{} is down", group.server_id(dead));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use porcupine::Annotation;
 
-use crate::for_suites::{FAULTS, Incident, IncidentKind, nanos};
+use crate::unstable::{FAULTS, Incident, IncidentKind, nanos};
 
 const PARTITION_LANE: &str = "network";
 

@@ -50,7 +50,7 @@ impl<C, R: Calls> ClerkFactory<C, R> {
         // The constructor may make calls, which a minority of the servers cannot answer.
         let (all, to) = (0..self.servers.len(), Vec::from_iter(to));
         ends.connect(all.clone());
-        let clerk = self.context.construct("a clerk", true, || (self.make)(given));
+        let clerk = self.context.report().construct("a clerk", true, || (self.make)(given));
         ends.disconnect(all.filter(|server| !to.contains(server)));
         Client::new(clerk, ends, self.context.clone(), Arc::clone(&self.history))
     }
@@ -96,7 +96,6 @@ impl<N: Node, C: Send + Sync + 'static, R: Calls> Harness<N, C, R> {
 
     /// Makes a clerk that has ends only to these servers, in this order, as in the tests of 2013
     /// to 2015.
-    #[doc(hidden)]
     pub fn make_clerk_for(&self, servers: impl IntoIterator<Item = usize>) -> Client<C, R> {
         let ClerkFactory { context, make, history, .. } = &*self.factory;
         let ends = self.cluster.clerk_ends();

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use porcupine::{Limits, Operation, Verdict};
 
 use super::history_page::{CheckedPage, Frame};
-use crate::for_suites::Shared;
-use crate::{Context, RunOptions};
+use crate::Context;
+use crate::unstable::{RunOptions, Shared};
 
 /// Defines how the calls to one kind of service are recorded and checked.
 ///
@@ -80,14 +80,18 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
             RunOptions::edits().admit(client, in_progress);
             in_progress.fetch_add(1, Relaxed);
         }
-        RecordedCall { recording, context, start_time: context.described_call_begins(description) }
+        RecordedCall {
+            recording,
+            context,
+            start_time: context.progress().described_call_begins(description),
+        }
     }
 
     /// Records a call that returns now. `describe` returns its input and output.
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
-        self.context.call_returns(self.start_time);
+        self.context.progress().call_returns(self.start_time);
         let Some((history, client)) = self.recording else { return };
-        let (call, ret) = (self.start_time, self.context.history_time());
+        let (call, ret) = (self.start_time, self.context.progress().history_time());
         history.1.fetch_sub(1, Relaxed);
         history.0.with(|record| {
             let (input, output) = describe(&mut record.calls);

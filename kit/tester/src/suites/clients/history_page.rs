@@ -12,7 +12,7 @@ use super::fault_annotations::annotations;
 use super::history::Calls;
 use super::linearizability::first_violations;
 use super::timeline_ops;
-use crate::for_suites::{Incident, Shared};
+use crate::unstable::{Incident, Shared};
 
 /// The visualization of a checked history.
 pub struct CheckedPage {
@@ -76,7 +76,7 @@ impl Frame {
     ///
     /// If `model` gives no verdict, retries with the model that `faster` returns. That model must
     /// give the same verdicts, but its states may show less.
-    pub fn checked_page<M, F>(
+    pub(crate) fn checked_page<M, F>(
         &self,
         model: &M,
         faster: impl FnOnce() -> F,

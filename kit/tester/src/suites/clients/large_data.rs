@@ -9,10 +9,9 @@ use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::value_format::{Elided, first_difference};
-use crate::fail;
 use crate::faults::{Crashes, one_of};
-use crate::for_suites::ANY_DATA_RULE;
-use crate::{Amount, Node, randstring};
+use crate::unstable::ANY_DATA_RULE;
+use crate::{Amount, Node, fail, randstring};
 
 /// Strings that break code which joins, splits, trims or truncates them, or treats "" as missing.
 pub(super) const EDGE_CASE_STRINGS: [&str; 14] = [
@@ -76,7 +75,7 @@ impl Bulk {
         Client<C, R>: Store,
     {
         let context = harness.cluster().context();
-        context.asks_more(ANY_DATA_RULE);
+        context.report().asks_more(ANY_DATA_RULE);
         context.set_limit(TIME_LIMIT);
         let keys = (0..).map(|i| format!("b{i}")).filter(|key| is_wanted(key));
         let keys = keys.take(Amount::Operations.up_to(SMALL_KEY_COUNT));

@@ -12,8 +12,8 @@ use record::{FailureKind, Finding};
 
 use super::history::{Calls, History};
 use super::history_page::{CheckedPage, Frame};
-use crate::for_suites::Shared;
-use crate::{CheckResult, Context, RunOptions};
+use crate::unstable::{RunOptions, Shared};
+use crate::{CheckResult, Context};
 
 const FAILURE_MESSAGE: &str = "history is not linearizable";
 
@@ -26,24 +26,24 @@ pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>
     let checker = Arc::new(HistoryChecker {
         history: Arc::clone(history),
         clock: labrt::clock(),
-        frame: Frame { incidents: context.incidents() },
+        frame: Frame { incidents: context.state().incidents() },
     });
     let (for_page, operations) = (Arc::clone(&checker), Arc::new(Shared::default()));
     let checked = Arc::clone(&operations);
-    context.attach("history.html", move || {
+    context.report().attach("history.html", move || {
         let CheckedPage { html, operations, .. } = for_page.page(for_page.limits());
         checked.with(|checked| *checked = Operation::file(&operations));
         html
     });
     // Attachments are written in order, so rendering the page has already filled in `operations`.
-    context.attach(OPERATIONS, move || operations.get());
+    context.report().attach(OPERATIONS, move || operations.get());
     if R::log(&[]).is_some() {
         let history = Arc::clone(history);
         let log = move || history.with_operations(R::log).expect("the format exists");
-        context.attach("history.edn", log);
+        context.report().attach("history.edn", log);
     }
     let test = context.clone();
-    context.post_run_check_with(move || checker.check(&test));
+    context.state().post_run_check_with(move || checker.check(&test));
 }
 
 struct HistoryChecker<R: Calls> {
@@ -83,7 +83,7 @@ impl<R: Calls> HistoryChecker<R> {
                 finding.writes = writes;
                 finding.operations = first_violations(operations);
                 finding.key = finding.operations.first().and_then(|first| first.key.clone());
-                let line = match context.keeps_bundle() {
+                let line = match context.report().keeps_bundle() {
                     true => "info: history.html in the bundle shows the history".to_owned(),
                     false => save_page(&html),
                 };

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use super::large_data::Store;
 use super::snapshot_restore::{check_value_with_hint, fault_injector, parties};
 use crate::faults::{CALL_TIMEOUT, Fault, Kind, Parties};
-use crate::for_suites::Shared;
-use crate::{Cluster, Node, ms, wait_for, wait_out_outage};
+use crate::unstable::{Shared, wait_out_outage};
+use crate::{Cluster, Node, ms, wait_for};
 
 const HINT: &str = "calls must wait until the outage ends: look for a limit on retries, or for a \
                     handler that replies with success after its timeout";

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use labrt::thread::sleep;
 use labrt::time::Duration;
 
-use crate::for_suites::Wiring;
+use crate::unstable::Wiring;
 use crate::{Context, Helper};
 
 /// The course's upper bound for the time of an election.

@@ -10,10 +10,11 @@ use std::sync::Arc;
 use labrpc::ClientEnd;
 use labrt::sync::Mutex;
 
-use crate::for_suites::{Shared, note_client, note_operation};
 use crate::scenario::{
-    Command, Fate, Lab, Limit, Message, Messages, Painter, Party, States, client, name, read_view,
+    Command, DeliveryDecision, Lab, Limit, Message, Messages, Painter, Party, States, client, name,
+    read_view,
 };
+use crate::unstable::{Shared, note_client, note_operation};
 use crate::{Cluster, Node, finding, ms, note_result};
 #[doc(hidden)]
 pub use raft_view::{IgnoresView, RaftView, ReadRaft, ReadsView, ViewCall};
@@ -197,7 +198,7 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
         let stage = self.stage();
         stage.check_up(server);
         stage.check_link(client, server);
-        let fate = Fate::of_calls(client, &[], Fate::Waits);
+        let fate = DeliveryDecision::of_calls(client, &[], DeliveryDecision::Waits);
         if !stage.exchange(&[client], SEARCH, &fate, &|| {
             stage.is_waiting(&|it| {
                 (it.caller(), it.callee()) == (Some(client), Some(server)) && !it.is_reply()
@@ -214,7 +215,7 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
         if !self.leads(leader) {
             self.stage().refuse_follower(leader);
         }
-        let fate = Fate::of_calls(leader, peers, Fate::Waits);
+        let fate = DeliveryDecision::of_calls(leader, peers, DeliveryDecision::Waits);
         self.stage().exchange(&[leader], Limit::Quiet, &fate, &|| !self.leads(leader));
     }
 
@@ -278,13 +279,13 @@ pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
 }
 
 /// Lets the requests of two callers reach these servers. They get all replies, even from others.
-fn among(callers: [usize; 2], servers: &[usize], message: &Message) -> Fate {
+fn among(callers: [usize; 2], servers: &[usize], message: &Message) -> DeliveryDecision {
     match message.caller() {
-        Some(caller) if !callers.contains(&caller) => Fate::Waits,
+        Some(caller) if !callers.contains(&caller) => DeliveryDecision::Waits,
         _ if message.is_reply() || servers.iter().any(|&it| message.callee() == Some(it)) => {
-            Fate::Arrives
+            DeliveryDecision::Arrives
         }
-        _ => Fate::Lost,
+        _ => DeliveryDecision::Lost,
     }
 }
 

@@ -53,7 +53,7 @@ where
     /// Starts the clients, with a random kind of load.
     #[track_caller]
     pub fn start<N: Node>(harness: &Harness<N, C, R>) -> Self {
-        harness.cluster().context().asks_more(crate::LateRequests::RULE);
+        harness.cluster().context().report().asks_more(crate::faults::LateRequests::RULE);
         let recorded = |number| {
             let mut client = harness.make_delayed_clerk();
             client.record_as(number);
@@ -91,7 +91,6 @@ where
     }
 
     /// Like [`stop`](Self::stop), but waits longer for the replies.
-    #[doc(hidden)]
     #[track_caller]
     pub fn stop_with_extra_time(self, extra: Duration) {
         let timeout = CALL_TIMEOUT + extra;

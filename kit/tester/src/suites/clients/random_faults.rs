@@ -32,7 +32,7 @@ pub fn random_walk<N: Node, C: Send + Sync + 'static, R: Calls>(
     let faults = Faults::new(context);
     let servers = Amount::Servers.up_to(one_of(&[1, 2, 3, 3, 3, 4, 5, 5, 6, 7]));
     if servers == 1 {
-        context.asks_more(crate::ONE_SERVER_RULE);
+        context.report().asks_more(crate::unstable::ONE_SERVER_RULE);
     }
     let cluster = Cluster::new(context, servers, Net::Reliable, move |setup| {
         make_server(setup, faults.booting().expect("the server has a machine"))
@@ -57,7 +57,6 @@ where
     }
 
     /// Runs the rounds of [`walk`](Self::walk), and returns the clients, which still run.
-    #[doc(hidden)]
     #[track_caller]
     pub fn begin_walk(&self, rounds: u64, crashes: Crashes) -> (Walk<'_>, Mix<C, R>) {
         let mut walk = Walk::new(self.cluster().context()).over(self.cluster(), crashes);

@@ -101,7 +101,7 @@ pub fn check_change_under_load<S: Store>(
         move || drop(client.fetch(key))
     });
     let load = SteadyLoad::start(context, 2, reads);
-    context.await_call(change);
+    context.progress().await_call(change);
     read_all_shards(context, client(), "shards to move under steady load");
     load.stop();
 }

@@ -2,12 +2,12 @@
 
 use labrt::time::Duration;
 
-use super::cast::{BUSY, Cast, MAX_WAIT, NEW, keep_busy, reader_of};
 use super::client::Client;
 use super::harness::Harness;
 use super::history::Calls;
 use super::large_data::Store;
 use super::random_clients::RandomCalls;
+use super::workload::{BUSY, MAX_WAIT, NEW, WorkloadClients, keep_busy, reader_of};
 use crate::faults::{CALL_TIMEOUT, Class, Crashes, Walk};
 use crate::{Node, ms, wait_for};
 
@@ -31,7 +31,7 @@ where
     #[track_caller]
     pub fn sweep_new_leader(&self, runs: u64) {
         let cluster = self.cluster();
-        let mut cast = Cast::new(self, 4);
+        let mut cast = WorkloadClients::new(self, 4);
         let all @ [old, others @ ..] = self.servers_leader_first();
         let read = reader_of(self, &[BUSY, NEW]);
         self.allowed_faults().sweep_with_readers(runs, read, |scene| {
@@ -64,7 +64,7 @@ where
     #[track_caller]
     pub fn sweep_snapshots(&self, runs: u64) {
         let cluster = self.cluster();
-        let mut cast = Cast::new(self, 3);
+        let mut cast = WorkloadClients::new(self, 3);
         let all @ [leader, behind, other] = self.servers_leader_first();
         let read = reader_of(self, &[BUSY, NEW]);
         self.allowed_faults().sweep_with_readers(runs, read, |scene| {
@@ -98,11 +98,10 @@ where
 
     /// Systematically injects late duplicates while three clients run `job` in turn on a single
     /// server. `job` must write [`BUSY`].
-    #[doc(hidden)]
     #[track_caller]
     pub fn sweep_late_requests(&self, job: fn(&Client<C, R>)) {
         const CLIENT_COUNT: usize = 3;
-        let mut cast = Cast::new(self, CLIENT_COUNT);
+        let mut cast = WorkloadClients::new(self, CLIENT_COUNT);
         let walk = Walk::new(self.cluster().context()).over(self.cluster(), Crashes::Never);
         let walk = walk.without(Class::Losses).without(Class::Delays).without(Class::Doubles);
         walk.sweep_with_readers(0, reader_of(self, &[BUSY]), |scene| {

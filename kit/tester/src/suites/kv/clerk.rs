@@ -7,7 +7,7 @@ use super::history::Client;
 use crate::clients::value_format::{Elided, diff_excerpt, elide_against, first_difference};
 use crate::clients::{RandomCalls, Store};
 use crate::ensure;
-use crate::for_suites::note_access;
+use crate::unstable::note_access;
 
 /// The trait of a lab's clerk. A test makes one call at a time on a clerk.
 pub trait Clerk: Send + Sync + 'static {

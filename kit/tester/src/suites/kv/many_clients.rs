@@ -35,8 +35,7 @@ const MAX_REAL_CONCURRENCY: usize = 50;
 ///
 /// If a client gets no reply, or if a put has no effect.
 #[track_caller]
-#[doc(alias = "many clients")]
-pub fn crowd<N: Node, C: Clerk>(harness: &Harness<N, C>) {
+pub fn many_clients<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     let clients = Mix::start(harness);
     // With throttling, servers that keep up in real time could fall behind.
     labrt::work::set_throttling(false);

@@ -49,7 +49,7 @@ impl<C: Clerk> PutHash<C> {
     #[track_caller]
     pub fn write(&self, client: &Client<C>, key: &str, text: &str, value: &mut String) {
         let before = (self.call)(client.clerk(), key, text);
-        client.context().add_op();
+        client.context().progress().add_op();
         ensure_eq!(
             before,
             *value,

@@ -5,7 +5,8 @@ use labrt::time::{Duration, Instant};
 use super::appends::{check_clnt_appends, element};
 use super::clerk::Clerk;
 use super::history::{Client, Harness};
-use crate::{Node, Stopwatch, ensure, note_call};
+use crate::unstable::note_call;
+use crate::{Node, Stopwatch, ensure};
 
 const APPEND_COUNT: usize = 1000;
 
@@ -38,7 +39,6 @@ pub fn speed<N: Node, C: Clerk>(harness: &Harness<N, C>) {
 
 /// Checks that the service executes at least 30 calls per second, for each kind of call. The rules
 /// do not say how many clients call, so it is enough if either one client or ten reach this rate.
-#[doc(hidden)]
 #[track_caller]
 pub fn check_call_rates<N: Node, C: Clerk>(harness: &Harness<N, C>) {
     const CALLS: usize = 30;

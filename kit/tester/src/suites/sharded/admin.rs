@@ -32,7 +32,7 @@ macro_rules! controller_calls {
 
         /// Returns a function that changes the configuration, for another thread.
         pub(crate) fn changer(&self) -> impl Fn($crate::sharded::Change) + Send + use<> {
-            use $crate::{sharded::Change, trace_call};
+            use $crate::{sharded::Change, unstable::trace_call};
             let admin = std::sync::Arc::clone(&self.admin);
             move |change| match change {
                 Change::Join(groups) => {

@@ -39,7 +39,10 @@ pub fn check_handover_outage<N: Node, S: Store>(
     ];
     check_outage(&groups[0], client, &[S::create, append], &KEYS, &outages, || {
         move_shard(0, 1);
-        groups[0].context().hint_if_stuck("a group may have stopped retrying during the outage");
+        groups[0]
+            .context()
+            .report()
+            .hint_if_stuck("a group may have stopped retrying during the outage");
     });
 }
 

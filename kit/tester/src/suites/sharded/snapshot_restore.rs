@@ -17,7 +17,6 @@ impl Groups {
     /// Restores shards that must leave, shards that have not arrived, and shards that have moved.
     /// Group 0 has all shards before and after, and group 1 has not joined. `change` changes the
     /// configuration, and `client` makes a client of the service.
-    #[doc(hidden)]
     #[track_caller]
     pub fn check_restored_handovers<S: Store>(
         &self,

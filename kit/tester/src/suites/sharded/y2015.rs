@@ -15,13 +15,14 @@ use labrpc::{ClientEnd, Network};
 
 pub use self::config_changes::Changes;
 pub use self::master::{Admin, Master};
-#[doc(hidden)]
 pub use self::witness::Command;
 use super::{Gid, gid};
+use crate::faults::LateRequests;
 use crate::faults::{Crashes, Walk};
 use crate::kv::{Clerk, Client, Harness, append};
 pub use crate::ms;
-use crate::{Cluster, Columns, Context, LateRequests, Links, Net, Node, Setup, TestNetwork};
+use crate::unstable::Links;
+use crate::{Cluster, Columns, Context, Net, Node, Setup, TestNetwork};
 
 /// How many servers the shard master has, and usually also a group.
 pub const SERVERS: usize = 3;
@@ -64,7 +65,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
         kill: fn(&Cluster<N>, usize),
     ) -> Self {
         ctx.set_columns(Columns::None);
-        ctx.set_shard_of(shard_of);
+        ctx.report().set_shard_of(shard_of);
         let network = TestNetwork::new(ctx, Net::Sockets);
         let masters = Cluster::on(&network, "master", SERVERS, master.make_server);
         let names = masters.names().to_vec();
@@ -125,25 +126,23 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// Adds group `g`. The group receives its shards some time later.
     pub fn join(&self, g: usize) {
         let names: Vec<String> = self.groups[g].names().iter().map(ToString::to_string).collect();
-        crate::note_detail(|| format!("calls join({})", gid(g)));
-        self.groups[g].context().await_call(|| self.admin().join(gid(g), &names));
+        crate::unstable::note_detail(|| format!("calls join({})", gid(g)));
+        self.groups[g].context().progress().await_call(|| self.admin().join(gid(g), &names));
     }
 
     /// Removes group `g`. The group hands its shards over some time later.
     pub fn leave(&self, g: usize) {
-        crate::note_detail(|| format!("calls leave({})", gid(g)));
-        self.groups[g].context().await_call(|| self.admin().leave(gid(g)));
+        crate::unstable::note_detail(|| format!("calls leave({})", gid(g)));
+        self.groups[g].context().progress().await_call(|| self.admin().leave(gid(g)));
     }
 
     /// Runs [`super::check_handover_outage`] on this service.
-    #[doc(hidden)]
     #[track_caller]
     pub fn check_handover_outage(&self) {
         super::check_handover_outage(&self.groups, self.join_all(), || self.client(), append);
     }
 
     /// Runs [`super::check_retry_at_stale_server`] on this service.
-    #[doc(hidden)]
     #[track_caller]
     pub fn check_retry_at_stale_server(&self) {
         super::check_retry_at_stale_server(&self.groups, self.join_all(), || self.client(), append);

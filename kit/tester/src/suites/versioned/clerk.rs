@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::history::Client;
 use crate::clients::value_format::{Elided, first_difference};
 use crate::clients::{RandomCalls, Store};
-use crate::for_suites::{note_access, note_rejection};
+use crate::unstable::{note_access, note_rejection};
 use crate::{ensure, fail};
 
 /// For a longer value, a failure message shows only the difference.

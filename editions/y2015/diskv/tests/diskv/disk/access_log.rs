@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 
 /// A report lists at most this many interrupted writes, and this many reads after each.
 const MAX_LISTED: usize = 3;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use tester::programs::{Account, Shared};
+use tester::unstable::{CustomReport, Shared};
 use tester::versioned::{Client, KvError};
 use tester::{Context, fail};
 
@@ -115,7 +115,7 @@ impl Holders {
         else {
             return;
         };
-        self.context.tell_by(move || Account { lines, ..Account::default() });
+        self.context.report().customize(move || CustomReport { lines, ..CustomReport::default() });
         // Tools group failures by the first line, so it must not have a lock's random name.
         fail!(
             Violation { key: lock },

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use labrpc::{CallError, ClientEnd, MethodName, Payload, Transport};
 use labrt::sync::{Condvar, Mutex};
 use labrt::time::Instant;
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 
 use super::puts::Puts;
 use super::{Gid, STORE};

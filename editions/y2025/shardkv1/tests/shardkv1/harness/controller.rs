@@ -5,7 +5,8 @@ use std::sync::Arc;
 use labrt::sync::peek_at;
 use labrt::thread::{self, Process};
 use shardkv1::shardcfg::ShardConfig;
-use tester::{Helper, Links, Node, ensure, note_caller, trace_call};
+use tester::unstable::{Links, note_caller, trace_call};
+use tester::{Helper, Node, ensure};
 
 use super::breakpoint::Breakpoint;
 use super::ctrler::{Ctrler, controller};
@@ -57,7 +58,7 @@ impl Controller {
         let process = Process::new();
         let name = format!("controller {number}");
         let make = || process.run(|| controller(store, Arc::new(make_end)));
-        let ctrler = note_caller(&name, || world.context.construct(&name, true, make));
+        let ctrler = note_caller(&name, || world.context.report().construct(&name, true, make));
         Arc::new(Controller { ctrler, process, links, breakpoint, world, name })
     }
 
@@ -113,7 +114,7 @@ impl Controller {
                 {
                     let verdict = two_winners(config.num);
                     let text = format!("{verdict}:\n  - {rival}\n  - {evidence}");
-                    self.world.context.explain_broken_rule(text);
+                    self.world.context.report().explain_broken_rule(text);
                 }
             }
             all.push((evidence, config.clone()));
@@ -197,7 +198,7 @@ impl Controller {
     /// The controller itself, for calls whose result matters.
     #[cfg(feature = "fixtures")]
     pub(crate) fn ctrler(&self) -> &shardkv1::ShardCtrler {
-        tester::processes::needs_threads("it needs the results of the controller");
+        tester::unstable::processes::needs_threads("it needs the results of the controller");
         let Ctrler::Here(ctrler) = &self.ctrler else { unreachable!("there is no process") };
         ctrler
     }
@@ -243,7 +244,7 @@ impl Controller {
 
     fn log(&self, what: &str) {
         log::info!(target: "TEST", "{} {what}", self.name);
-        tester::note_detail(|| format!("{} {what}", self.name));
+        tester::unstable::note_detail(|| format!("{} {what}", self.name));
     }
 
     /// Runs a step, and shows it on the page of the history.

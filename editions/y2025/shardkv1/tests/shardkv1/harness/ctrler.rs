@@ -5,7 +5,7 @@ use std::sync::Arc;
 use labrpc::{ClientEnd, Service};
 use shardkv1::ShardCtrler;
 use shardkv1::shardcfg::ShardConfig;
-use tester::processes::{Portable, Process};
+use tester::unstable::processes::{Portable, Process};
 
 use super::nodes::MakeEnd;
 

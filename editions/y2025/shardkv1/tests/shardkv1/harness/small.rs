@@ -23,7 +23,7 @@ use labrpc::ClientEnd;
 use labrt::thread::{Process, sleep};
 use labrt::time::{Duration, Instant};
 use shardkv1::shardcfg::{GID_1, N_SHARDS, ShardConfig, key2shard};
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 use tester::{Context, Net, fail};
 
 use super::nodes::MakeEnd;
@@ -84,9 +84,9 @@ impl Service {
         ctx.set_limit(5 * CALL_TIMEOUT);
         let journal = Arc::new(Shared::new(Journal::new(sentence)));
         let reported = Arc::clone(&journal);
-        ctx.tell_by(move || reported.with(|it| it.report()));
+        ctx.report().customize(move || reported.with(|it| it.report()));
         // Only a replay knows the contents of the messages.
-        ctx.explain_in_replay();
+        ctx.report().explain_in_replay();
 
         let harness = Harness::new(ctx, reference(), Net::Reliable, has_snapshots.then_some(1));
         let store = harness.test_network.dial(format!("{}0", prefix(STORE)));
@@ -111,7 +111,7 @@ impl Service {
 
     /// Records that the controller could not follow a step of the case.
     pub(crate) fn cut_short(&self, reason: &'static str) {
-        self.wires.context.cut_case_short(reason);
+        self.wires.context.cases().cut_case_short(reason);
     }
 
     /// Starts those of these groups that do not run yet.

@@ -15,7 +15,6 @@ const FIRST_KEY: usize = 9000;
 
 impl<N: Node> WaitingCalls<'_, N> {
     /// Tries a read and each write while earlier calls of the same client get their indexes.
-    #[doc(hidden)]
     #[track_caller]
     pub fn check_own_calls<S: Store>(&self, client: &Arc<S>, writes: &[fn(&S, &str, &str)]) {
         let mut keys = (FIRST_KEY..).map(|number| number.to_string());

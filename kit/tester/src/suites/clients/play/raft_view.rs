@@ -16,19 +16,25 @@ pub type ReadRaft = fn(&dyn Node) -> Option<RaftView>;
 /// The fields of the `View` of the crate under test.
 #[derive(Debug, Default)]
 pub struct RaftView {
+    /// Figure 2's `currentTerm`.
     pub term: u64,
+    /// Figure 2's `votedFor`.
     pub voted_for: Option<usize>,
+    /// Whether the server believes that it is the leader.
     pub is_leader: bool,
+    /// The index of the snapshot's last entry.
     pub snapshot_index: u64,
+    /// The term of that entry.
     pub snapshot_term: u64,
+    /// The terms of the entries after the snapshot.
     pub terms: Vec<u64>,
+    /// Figure 2's `commitIndex`.
     pub commit_index: u64,
 }
 
 /// Returns a [`ReadRaft`] for the [`node!`](crate::node!) of a server type.
 ///
 /// A lab may rename or drop its dependency `raft`, so the type of its Raft comes from `shown_raft`.
-#[doc(hidden)]
 #[macro_export]
 macro_rules! read_raft {
     ($type:ty) => {
@@ -43,7 +49,7 @@ macro_rules! read_raft {
             impl<T> Missing for T {}
 
             let server = node.watch().pop()?.upgrade()?.downcast::<$type>().ok()?;
-            let peer = $crate::optional!(shown_raft as peer, $type, &server)?;
+            let peer = $crate::unstable::optional!(shown_raft as peer, $type, &server)?;
             // `view` may take `self: &Arc<Self>` or `&self`.
             ViewCall::new(|| peer.view())
                 .read()
@@ -55,7 +61,7 @@ macro_rules! read_raft {
 /// A call of a Raft's `view`, which is made only if it returns an `Option<View>`. An older Raft may
 /// have its own method of that name, which returns something else, or waits for a lock.
 ///
-/// As in [`optional!`](crate::optional!), a `self` method whose bounds hold wins over a `&self` one.
+/// As in [`optional!`](crate::unstable::optional!), a `self` method whose bounds hold wins over a `&self` one.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct ViewCall<F, Output>(F, PhantomData<Output>);

@@ -39,16 +39,19 @@ macro_rules! shard_master {
 
         impl $crate::sharded::y2015::Admin for MasterClerk {
             fn join(&self, gid: u64, servers: &[String]) {
-                $crate::trace_call(|| format!("join({gid})"), || _ = self.0.join(gid, servers));
+                $crate::unstable::trace_call(
+                    || format!("join({gid})"),
+                    || _ = self.0.join(gid, servers),
+                );
             }
 
             fn leave(&self, gid: u64) {
-                $crate::trace_call(|| format!("leave({gid})"), || _ = self.0.leave(gid));
+                $crate::unstable::trace_call(|| format!("leave({gid})"), || _ = self.0.leave(gid));
             }
 
             fn move_shard(&self, shard: usize, gid: u64) {
                 let text = || format!("move_shard({shard}, {gid})");
-                $crate::trace_call(text, || _ = self.0.move_shard(shard, gid));
+                $crate::unstable::trace_call(text, || _ = self.0.move_shard(shard, gid));
             }
         }
 

@@ -4,7 +4,7 @@ use labrt::thread::sleep;
 use labrt::time::Duration;
 
 use super::{Service, shard_of};
-use crate::clients::cast::{BUSY, Cast, keep_busy, reader_of};
+use crate::clients::workload::{BUSY, WorkloadClients, keep_busy, reader_of};
 use crate::faults::Walk;
 use crate::kv::{Clerk, Client};
 use crate::sharded::gid;
@@ -36,7 +36,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
     pub fn sweep_handover(&self, walk: &Walk<'_>, runs: u64, afterwards: impl FnOnce()) {
         let shard = shard_of(BUSY);
         self.join(0);
-        let mut cast = Cast::new(&self.clerks, CLIENT_COUNT);
+        let mut cast = WorkloadClients::new(&self.clerks, CLIENT_COUNT);
         // The test's own thread calls the shard master, which no injected fault can delay.
         self.join(1);
         let mut readers = Vec::new();

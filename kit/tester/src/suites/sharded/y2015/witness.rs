@@ -13,7 +13,6 @@ use crate::{Amount, Helper, Node, ms, wait_for};
 const KEY: &str = "k";
 
 /// What the service does when the witness is isolated.
-#[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Command {
     /// A client appends.
@@ -51,7 +50,6 @@ impl<N: Node, C: Clerk> Service<N, C> {
     /// Isolates a witness during a command, appends on its side, and then reads through each
     /// server. The history must be linearizable. The service has the command's
     /// [size](Command::size), and no group has joined yet.
-    #[doc(hidden)]
     #[track_caller]
     pub fn check_isolated_witness(&self, command: Command, crashes: Crashes) {
         Amount::Servers.need(SERVERS);
@@ -92,7 +90,7 @@ impl<N: Node, C: Clerk> Service<N, C> {
             is_finished
         };
 
-        if context.each_of(&[false, true]) {
+        if context.cases().each_of(&[false, true]) {
             // Without a third server, the witness is the only one that knows what the peer has done.
             faults.set([Kind::Partition.of(column(one_of(&[0, 1, 2])))]);
         }
@@ -115,9 +113,9 @@ impl<N: Node, C: Clerk> Service<N, C> {
         let has_written = start(limit, |client| _ = client.append(KEY, "b"));
         let is_starting = |node: Option<Arc<N>>| node.is_none_or(|node| node.is_starting());
         if self.groups.iter().any(|group| (0..SERVERS).any(|i| is_starting(group.node(i)))) {
-            context.cut_case_short("an isolated server was still in `make`");
+            context.cases().cut_case_short("an isolated server was still in `make`");
         } else if !has_written && !is_move {
-            context.cut_case_short("the isolated servers did not answer a client");
+            context.cases().cut_case_short("the isolated servers did not answer a client");
         }
         walk.heal();
         for i in 0..SERVERS {

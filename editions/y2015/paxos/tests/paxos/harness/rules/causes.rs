@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use labrt::time::{self, Duration};
-use tester::for_suites::Shared;
 use tester::rules::{Broken, Cause};
+use tester::unstable::Shared;
 
 use super::{Memory, Past, Servers, Step, View, Vote, broke, changes, find, new_vote, votes};
 

@@ -125,7 +125,7 @@ impl Cases {
                 case.points.iter().filter(|it| it.listing == number)
             {
                 if !calls.get(*index).is_some_and(|call| is_wanted(&calls[..*index], call)) {
-                    ctx.omit_case(later);
+                    ctx.cases().omit_case(later);
                 }
             }
         }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use labrt::time::Duration;
 use shardkv1::shardcfg::key2shard;
 use tester::fail;
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 use tester::versioned::KvError;
 
 use super::journal::Job;
@@ -97,7 +97,7 @@ impl Service {
             let is_confirmed = result.is_ok();
             let versions = Versions { least, most: least, last_put: job.number, is_confirmed };
             keys.with(|all| all.insert(key, versions));
-            wires.context.add_op();
+            wires.context.progress().add_op();
         });
     }
 
@@ -126,7 +126,7 @@ impl Service {
                     job.text
                 );
             }
-            wires.context.add_op();
+            wires.context.progress().add_op();
         });
     }
 

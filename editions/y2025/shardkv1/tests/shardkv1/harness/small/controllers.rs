@@ -3,7 +3,8 @@
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use shardkv1::shardcfg::{GID_1, N_SHARDS, ShardConfig};
-use tester::{fail, note_caller};
+use tester::fail;
+use tester::unstable::note_caller;
 
 use super::journal::{Job, Journal};
 use super::wire::{Caller, Wires};

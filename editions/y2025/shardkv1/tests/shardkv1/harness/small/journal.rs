@@ -4,8 +4,7 @@ use std::collections::BTreeSet;
 
 use labrpc::Payload;
 use shardkv1::shardcfg::ShardConfig;
-use tester::for_suites::brief_message;
-use tester::programs::Account;
+use tester::unstable::{CustomReport, brief_message};
 
 use super::wire::{Call, Loss};
 use crate::harness::Gid;
@@ -164,7 +163,7 @@ impl Journal {
     }
 
     /// Returns the report: the case, and then its calls.
-    pub(super) fn report(&self) -> Account {
+    pub(super) fn report(&self) -> CustomReport {
         let mut lines = self.relevant_lines();
         let is_undisturbed = |it: &&Exchange| {
             it.job.key.is_none() && !it.job.is_disturbed && it.job.number != self.failed.number
@@ -198,7 +197,7 @@ impl Journal {
             report.splice(middle.clone(), [format!("  ... {} more lines", middle.len())]);
         }
         let search = self.failed.key.clone().unwrap_or_else(|| "controller".to_owned());
-        Account { lines: report, search: Some(search), ..Account::default() }
+        CustomReport { lines: report, search: Some(search), ..CustomReport::default() }
     }
 
     /// Returns the notes and the calls of controllers. Of the clerks' calls to groups, it returns

@@ -11,7 +11,7 @@ use labrt::sync::{Condvar, Mutex};
 use labrt::thread::sleep;
 use labrt::time::{Duration, Instant};
 use tester::Context;
-use tester::for_suites::Shared;
+use tester::unstable::Shared;
 
 use super::journal::{Job, Journal};
 use crate::harness::{Gid, STORE, ms};
@@ -210,7 +210,7 @@ impl Caller {
         let job = self.state.lock().job.clone();
         let entry = job.map(|job| journal.with(|it| it.add_call(&self.name, job, call, loss)));
         if let Some(text) = journal.with(|it| it.two_winners()) {
-            context.explain_broken_rule(text);
+            context.report().explain_broken_rule(text);
         }
         let end = routes.with(|routes| routes.get(&call.gid).cloned());
         if let Some(end) = end.filter(|_| loss != Some(Loss::Request)) {

@@ -1,0 +1,394 @@
+//! Suggests the intended filter when a `cargo test` filter matches none of a lab's tests.
+//!
+//! `cargo test -p raft 2a` runs no test, yet succeeds. libtest does not expose the filter, so the
+//! tester registers an exit handler. If no test has run, the handler compares the filter with the
+//! test names, also in their [Go spelling](go_names). Unambiguous filters are
+//! [rewritten](rewrite_args) instead. A lab's other test binaries [exit early](skip_binary).
+
+mod go_names;
+mod rewrite_args;
+mod skip_binary;
+
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
+use std::path::Path;
+
+use record::name::{TORTURE, leaf};
+
+use crate::program::{early_exit, test_name};
+use tester_core::run::locks::Shared;
+
+/// The threshold, from 0 to 1, for suggesting a name.
+const MIN_SIMILARITY: f64 = 0.6;
+
+const OPTIONS_WITH_VALUE: [&str; 7] =
+    ["-Z", "--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads"];
+
+/// With these options, running no test may be intended.
+const NO_HINT_OPTIONS: [&str; 4] = ["--help", "--ignored", "--list", "--skip"];
+
+/// The signs of a regular expression, which a filter of `go test` is.
+const PATTERN_SIGNS: [char; 10] = ['|', '[', ']', '(', ')', '^', '$', '*', '+', '?'];
+
+/// Runs before `main` in every binary that links the tester.
+#[ctor::ctor(unsafe)]
+fn before_main() {
+    skip_binary::exit_if_no_match();
+    restart_if_rewritten();
+    // SAFETY: `print_hint_at_exit` does not unwind, and the process never unloads its code.
+    unsafe { libc::atexit(print_hint_at_exit) };
+}
+
+/// libtest reads its arguments from the OS, so changing them requires a new process.
+fn restart_if_rewritten() {
+    let Some(binary) = binary_name() else { return };
+    let arguments = arguments();
+    let rewritten = rewrite_args::rewrite(&arguments);
+    if rewritten == arguments {
+        return;
+    }
+    let problem = match tester_core::platform::self_command().args(rewritten).status() {
+        Ok(status) => match status.code() {
+            Some(code) => std::process::exit(code),
+            None => status.to_string(),
+        },
+        Err(error) => error.to_string(),
+    };
+    printing::error_line!("error: the tests of {binary} have no result: {problem}");
+    std::process::exit(early_exit::FAILURE_STATUS);
+}
+
+fn arguments() -> Vec<String> {
+    std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()).collect()
+}
+
+extern "C" fn print_hint_at_exit() {
+    if early_exit::has_run_a_test() {
+        return;
+    }
+    let arguments = arguments();
+    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
+    let Some(filter) = only_filter(&arguments).filter(|_| is_binary_named(&package)) else {
+        return;
+    };
+    let mut tests = lab_tests();
+    let is_elsewhere = !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter);
+    if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
+        return;
+    }
+    tests.extend(tests_of_other_binaries(Path::new("tests"), &package, &tests));
+    if let Some(hint) = pattern_hint(&package, filter, &tests).or_else(|| hint(filter, &tests)) {
+        printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
+    }
+}
+
+/// Returns the filters among the arguments of libtest, each with its index.
+fn filters(arguments: &[String]) -> Vec<(usize, &str)> {
+    let mut filters = Vec::new();
+    let mut arguments = arguments.iter().map(String::as_str).enumerate();
+    while let Some((index, argument)) = arguments.next() {
+        if OPTIONS_WITH_VALUE.contains(&argument) {
+            arguments.next();
+        } else if !argument.starts_with('-') {
+            filters.push((index, argument));
+        }
+    }
+    filters
+}
+
+/// Returns the filter if the arguments of libtest contain exactly one.
+fn only_filter(arguments: &[String]) -> Option<&str> {
+    if arguments
+        .iter()
+        .any(|argument| NO_HINT_OPTIONS.iter().any(|option| argument.starts_with(option)))
+    {
+        return None;
+    }
+    let is_allowed =
+        |c: char| c.is_alphanumeric() || "_:.-".contains(c) || PATTERN_SIGNS.contains(&c);
+    let is_name = |filter: &str| filter.chars().all(is_allowed);
+    match filters(arguments)[..] {
+        [(_, filter)] if is_name(filter) => Some(filter),
+        _ => None,
+    }
+}
+
+/// Whether this binary is named after the package, as a lab's tests and unit tests are.
+fn is_binary_named(package: &str) -> bool {
+    binary_name().is_some_and(|name| name == package)
+}
+
+/// Returns this binary's name if it ends in a hash, as Cargo's test binaries do.
+fn binary_name() -> Option<String> {
+    slips::test_crate_name(&tester_core::platform::self_path()).map(|name| name.replace('_', "-"))
+}
+
+fn list_tests(arguments: &[&str]) -> Vec<String> {
+    try_list_tests(arguments).unwrap_or_default()
+}
+
+/// Returns `None` if libtest gives no list.
+fn try_list_tests(arguments: &[impl AsRef<OsStr>]) -> Option<Vec<String>> {
+    let output =
+        tester_core::platform::self_command().arg("--list").args(arguments).output().ok()?;
+    let lines = String::from_utf8_lossy(&output.stdout);
+    let tests = lines.lines().filter_map(|line| line.strip_suffix(": test"));
+    output.status.success().then(|| tests.map(str::to_owned).collect())
+}
+
+/// Returns whether this process runs more than one test. Only the first call asks libtest.
+pub(super) fn runs_multiple_tests() -> bool {
+    static CACHE: Shared<Option<bool>> = Shared::new(None);
+    let ask = || try_list_tests(&arguments()).is_some_and(|selected| selected.len() > 1);
+    CACHE.with(|answer| *answer.get_or_insert_with(ask))
+}
+
+/// Returns whether libtest has other arguments than filters.
+pub(super) fn has_options() -> bool {
+    arguments().iter().any(|argument| argument.starts_with('-'))
+}
+
+/// Returns the tests that this process runs. libtest's list also has those that it ignores.
+pub(super) fn selected_tests() -> Vec<String> {
+    let mut tests = try_list_tests(&arguments()).unwrap_or_default();
+    if test_name::ignored_flag().is_none() {
+        let ignored = list_tests(&["--ignored"]);
+        tests.retain(|test| !ignored.contains(test));
+    }
+    tests
+}
+
+/// Returns this binary's tests, except unit tests: those in a `tests` module or under `src`.
+fn lab_tests() -> Vec<String> {
+    let code = read_sources(Path::new("src")).concat();
+    let mut tests = list_tests(&[]);
+    tests.retain(|test| !test.split("::").any(|part| part == "tests"));
+    tests.retain(|test| !code.contains(&format!("fn {}(", leaf(test))));
+    tests
+}
+
+/// Returns the texts of all files in a folder and its subfolders.
+fn read_sources(path: &Path) -> Vec<String> {
+    match std::fs::read_dir(path) {
+        Ok(entries) => entries.flatten().flat_map(|entry| read_sources(&entry.path())).collect(),
+        Err(_) => std::fs::read_to_string(path).into_iter().collect(),
+    }
+}
+
+/// Whether the name occurs in the package's sources, and so may be a test in a different binary,
+/// such as a unit test. Tags and Go names do not count, because they occur there anyway.
+fn is_in_another_binary(filter: &str) -> bool {
+    let name = leaf(filter);
+    let is_in = |folder| read_sources(Path::new(folder)).iter().any(|text| text.contains(name));
+    !is_part_tag(&name.to_uppercase())
+        && !go_names::is_go_name(name)
+        && (is_in("src") || is_in("tests"))
+}
+
+/// Returns the tests in a lab's other binaries, such as its memory tests: the words in their
+/// sources that end in one of this binary's tags.
+fn tests_of_other_binaries(folder: &Path, package: &str, tests: &[String]) -> BTreeSet<String> {
+    let programs = std::fs::read_dir(folder).into_iter().flatten().flatten();
+    let others = programs.filter(|binary| binary.file_name() != package);
+    let texts: Vec<String> = others.flat_map(|binary| read_sources(&binary.path())).collect();
+    let words =
+        texts.iter().flat_map(|text| text.split(|c: char| !c.is_alphanumeric() && c != '_'));
+    let is_new_test = |word: &&str| {
+        word.starts_with(char::is_lowercase)
+            && part_tag(word)
+                .is_some_and(|last| tests.iter().any(|test| part_tag(test) == Some(last)))
+            && tests.iter().all(|test| leaf(test) != *word)
+    };
+    words.filter(is_new_test).map(str::to_owned).collect()
+}
+
+/// Returns the tag at the end of a test's name, such as `2A`.
+fn part_tag(test: &str) -> Option<&str> {
+    record::name::tag(test).filter(|tag| is_part_tag(tag))
+}
+
+/// Whether a word looks like a part of a lab, such as `2A` or `MR`.
+fn is_part_tag(word: &str) -> bool {
+    word.len() <= 2 && word.chars().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
+}
+
+/// Translates a regular expression into the plain filters that select the same tests.
+fn pattern_hint(package: &str, pattern: &str, tests: &[String]) -> Option<String> {
+    if !pattern.contains(PATTERN_SIGNS) {
+        return None;
+    }
+    let mut filters = Vec::new();
+    for text in go_names::expand(pattern) {
+        let is_same_part = |tag: &&str| text.len() == 2 && tag.get(1..) == text.get(1..);
+        if tests.iter().any(|test| test.contains(&text)) {
+            filters.push(text);
+        } else if let Some(tag) = tests.iter().filter_map(|test| part_tag(test)).find(is_same_part)
+        {
+            filters.push(tag.to_owned());
+        } else {
+            filters.extend(go_names::matching_tests(&text, tests).into_iter().map(str::to_owned));
+        }
+    }
+    let advice = match &filters[..] {
+        [] => hint(pattern, tests)?,
+        _ => format!("try\n    cargo test -p {package} -- {}", filters.join(" ")),
+    };
+    Some(format!("a filter is plain text, not a pattern; {advice}"))
+}
+
+/// Suggests the intended filter. Returns `None` if these are not a lab's tests.
+fn hint(filter: &str, tests: &[String]) -> Option<String> {
+    let tags: BTreeSet<&str> = tests.iter().filter_map(|test| part_tag(test)).collect();
+    let all_tags = tags.iter().copied().collect::<Vec<_>>().join(", ");
+    if tags.is_empty() {
+        return None;
+    }
+    let upper = filter.to_uppercase();
+    if let Some(tag) = tags.get(upper.as_str()) {
+        return Some(format!("did you mean {tag}? Filters are case-sensitive"));
+    }
+    if is_part_tag(&upper) && !go_names::is_go_name(filter) {
+        let same_letter = tags.iter().find(|tag| tag.len() == 2 && tag[1..] == upper[1..]);
+        let meant =
+            same_letter.map(|tag| format!("; {upper} may be {tag} here")).unwrap_or_default();
+        return Some(format!(
+            "the years of the course number the labs differently{meant}. This lab has {all_tags}"
+        ));
+    }
+    let meant = go_names::matching_tests(filter, tests);
+    if !meant.is_empty() {
+        return Some(format!("did you mean {}?", go_names::cargo_filter(&meant, tests)));
+    }
+    let wanted = go_names::normalize(filter);
+    let similarity = |test: &str| {
+        let without_tag = test.rsplit_once('_').map_or("", |(name, _)| name);
+        let to = |name| strsim::normalized_levenshtein(&go_names::normalize(name), &wanted);
+        to(test).max(to(without_tag))
+    };
+    let nearest = tests.iter().map(|test| (similarity(test), test));
+    let nearest = nearest.max_by(|(one, _), (other, _)| one.total_cmp(other));
+    Some(match nearest {
+        Some((similarity, test)) if similarity >= MIN_SIMILARITY => format!("did you mean {test}?"),
+        _ => format!("the tests of this lab end with {all_tags}"),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn hint_for(filter: &str) -> Option<String> {
+        let tests =
+            ["election::initial_election_2A", "agreement::basic_agree_2B", "torture::walk_X"];
+        hint(filter, &tests.map(str::to_owned))
+    }
+
+    #[test]
+    fn suggests_the_closest_filter() {
+        let part_of_hint = [
+            ("2a", "did you mean 2A? Filters are case-sensitive"),
+            ("3B", "3B may be 2B here. This lab has 2A, 2B, X"),
+            ("basic_agreement", "did you mean agreement::basic_agree_2B?"),
+            ("election::initial_election_2a", "did you mean election::initial_election_2A?"),
+            ("snapshots", "the tests of this lab end with 2A, 2B, X"),
+        ];
+        for (filter, part) in part_of_hint {
+            let hint = hint_for(filter).expect("the tests have tags");
+            assert!(hint.contains(part), "{filter}: {hint}");
+        }
+        assert_eq!(hint("2a", &["log::tests::keeps_order".to_owned()]), None, "unit tests");
+    }
+
+    #[test]
+    fn go_test_filters_are_translated() {
+        let raft = "a::figure_8_2C a::figure_8_unreliable_2C a::persist_1_2C b::rpc_bytes_2B \
+                    b::follower_failure_2B c::figure_8_2025 d::figure_8_crashes_X";
+        let shards = "a::partition_controller_join_5C a::partition_recovery_reliable_clerks_5C \
+                      b::static_one_shard_group_5A b::join_basic_5A c::partitions_X";
+        let lock = "a::reliable_put_2 a::unreliable_net_2 b::one_client_reliable_2";
+        let service = "a::basic_4B a::speed_4B a::speed_4C";
+        let disks = "test4_basic_5 test4_move_5 test5_disk_use_5";
+        for (tests, filter, meant) in [
+            (raft, "TestFigure82C", "a::figure_8_2C"),
+            (raft, "TestFigure83C", "a::figure_8_2C"),
+            (raft, "figure_8_3C", "a::figure_8_2C"),
+            (raft, "Figure8Unreliable3C", "a::figure_8_unreliable_2C"),
+            (raft, "Unreliable3C", "a::figure_8_unreliable_2C"),
+            (raft, "TestPersist13C", "a::persist_1_2C"),
+            (raft, "RPCBytes", "b::rpc_bytes_2B"),
+            (raft, "For2023TestFollowerFailure2B", "b::follower_failure_2B"),
+            (raft, "TestFigure8", "the filters -- a::figure_8_2C a::figure_8_unreliable_2C"),
+            (shards, "Partition", "partition"),
+            (shards, "TestJoin", "b::join_basic_5A"),
+            // The handout of 2026 has this typo.
+            (shards, "TestStatiOneShardGroup5A", "b::static_one_shard_group_5A"),
+            ("a::many_votes_OTHER a::vote_2A", "a::many_votes_2A", "a::many_votes_OTHER"),
+            (lock, "Reliable", "the filters -- a::reliable_put_2 b::one_client_reliable_2"),
+            (lock, "TestUnreliableNet", "a::unreliable_net_2"),
+            (service, "TestSpeed3B", "a::speed_4B"),
+            (service, "TestBasic3A", "a::basic_4B"),
+            (disks, "Test4", "test4"),
+            (disks, "Test5DiskUse", "test5_disk_use_5"),
+            ("a::wc_MR a::indexer_MR", "Wc", "a::wc_MR"),
+        ] {
+            let tests: Vec<String> = tests.split(' ').map(str::to_owned).collect();
+            assert_eq!(hint(filter, &tests), Some(format!("did you mean {meant}?")), "{filter}");
+        }
+    }
+
+    #[test]
+    fn a_go_pattern_becomes_plain_filters() {
+        let tests = ["a::initial_election_3A", "a::re_election_3A", "b::backup_3B", "c::walk_X"];
+        for (pattern, end) in [
+            ("3A|3B", "cargo test -p raft -- 3A 3B"),
+            ("3[AB]", "-- 3A 3B"),
+            ("2(A|B)$", "-- 3A 3B"),
+            ("^TestBackup3B$", "-- b::backup_3B"),
+            ("TestBackup3B()", "-- b::backup_3B"),
+            ("Test.*3B", "-- 3B"),
+            (
+                "TestInitialElection3A|TestReElection3A",
+                "-- a::initial_election_3A a::re_election_3A",
+            ),
+            ("3[^A]", "the tests of this lab end with 3A, 3B, X"),
+            ("[a-z][a-z][a-z][a-z][a-z][a-z]", "the tests of this lab end with 3A, 3B, X"),
+            ("none|[", "the tests of this lab end with 3A, 3B, X"),
+        ] {
+            let hint = pattern_hint("raft", pattern, &tests.map(str::to_owned)).unwrap();
+            assert!(hint.ends_with(end), "{pattern}: {hint}");
+        }
+    }
+
+    #[test]
+    fn go_name_in_sources_is_not_a_test() {
+        // Both words are in this file.
+        assert!(is_in_another_binary("partition"));
+        assert!(!is_in_another_binary("Partition"));
+    }
+
+    #[test]
+    fn finds_tests_in_other_binaries() {
+        let folder = tempfile::tempdir().unwrap();
+        for (binary, text) in [
+            ("kvsrv", "fn unreliable_2() {}"),
+            ("memory", "lab_test!(mem_get_2, step_1, LIMIT_2); // unlike basic_2"),
+        ] {
+            std::fs::create_dir(folder.path().join(binary)).unwrap();
+            std::fs::write(folder.path().join(binary).join("main.rs"), text).unwrap();
+        }
+        let found = tests_of_other_binaries(folder.path(), "kvsrv", &["a::basic_2".to_owned()]);
+        assert_eq!(Vec::from_iter(found), ["mem_get_2"]);
+    }
+
+    #[test]
+    fn hint_requires_exactly_one_filter() {
+        let filter = |line: &str| {
+            let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
+            only_filter(&arguments).map(str::to_owned)
+        };
+        assert_eq!(filter("2a --exact --nocapture --test-threads 1").as_deref(), Some("2a"));
+        for silent in ["", "2a 2b", "--list 2a", "2a --skip 2b", "a/b"] {
+            assert_eq!(filter(silent), None, "{silent}");
+        }
+    }
+}
