@@ -31,11 +31,11 @@ use labrt::{Clock, Failure};
 
 use crate::driver::single_run::{RunSetup, StuckReporter, Test, TestKind, run_once};
 use crate::program::early_exit::{self, RunningTest};
-use crate::program::libtest;
+use crate::program::invocation::invocation;
 use crate::report::failure_groups::{self, Delivery};
 use crate::report::json_lines::{self, Summary};
 use crate::report::logging::TailCapture;
-use crate::report::outcome::{Outcome, PassedRun};
+use crate::report::outcome::{FailedRun, Outcome, PassedRun};
 use crate::report::{bundle, failed_seeds, failure_report, logging, search, warnings};
 use tester_core::processes;
 use tester_core::run::console;
@@ -69,10 +69,10 @@ pub(crate) fn run_test(test: &Test, options: &RunOptions, alone: bool) {
     if child_run::is_child() {
         return run_for_parent(test, options);
     }
-    suite::mark_started(&test.name);
+    suite::with(|suite| suite.mark_started(&test.name));
     output::print_header(&options.config, test.has_own_processes());
     crate::report::past_runs::hash_sources();
-    warnings::warn_of_core_atomics(options);
+    suite::with(|suite| suite.warnings.warn_of_core_atomics(options));
     let test = &Test { is_serial: alone, ..test.clone() };
     let _guard = alone.then(|| SERIAL_TESTS.lock());
     let _shared_guard =
@@ -210,8 +210,8 @@ fn choose_delivery(test: &Test, outcome: &Outcome) -> Delivery {
     // The other tests may take minutes in real time, which is too long to wait for a report.
     // Windows kills a real-time test's threads at exit, even one that holds the `stderr` lock.
     let is_deferred = failure_groups::can_defer(failed)
-        && (failed.run.is_virtual() || !cfg!(windows) && !filter_hint::runs_multiple_tests());
-    match failure_groups::add(failed, is_deferred) {
+        && (failed.run.is_virtual() || !cfg!(windows) && !invocation().runs_multiple_tests());
+    match suite::with(|suite| suite.failures.add(failed, is_deferred)) {
         Delivery::AtExit if late_replays::should_postpone(test, outcome) => {
             Delivery::AfterLateReplay
         }
@@ -230,13 +230,12 @@ fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome, delivery: &
             "note: the code has changed, so this is not the run that `lab explain` has found\n",
         );
     }
-    let warnings = warnings::format_new(outcome);
+    let warnings = suite::with(|suite| suite.warnings.format_new(outcome));
     if !warnings.is_empty() {
         console::print(lines.take() + &warnings);
     }
     if let Some(failed) = outcome.failed().filter(|_| edits.stop.is_none()) {
-        failure_report::print(&lines.take(), failed, delivery);
-        failure_groups::update_final_output(failed, delivery);
+        print_failure(&lines.take(), failed, delivery);
         failed_seeds::add(failed);
     }
     json_lines::append(outcome);
@@ -244,17 +243,34 @@ fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome, delivery: &
         let lacks_replay = matches!(delivery, Delivery::Duplicate(_) | Delivery::AfterLateReplay);
         crate::report::past_runs::add(outcome, lacks_replay);
     }
-    suite::mark_finished(&test.name);
     early_stop::add_result(outcome);
-    warnings::repeat_broken_rule_at_exit(outcome);
+    if let Some(text) = suite::with(|suite| suite.warnings.count_broken_rule(outcome)) {
+        early_exit::set_warning(text, outcome.run().options.runs);
+    }
     warnings::panic_if_denied(outcome);
+}
+
+/// Prints the part of a failure that is due now, and keeps the rest for the end of the process.
+fn print_failure(title: &str, failed: &FailedRun, delivery: &Delivery) {
+    // With the lock held, the report that has some advice is also the first on the screen.
+    suite::with(|suite| {
+        failure_report::print(title, failed, delivery, &mut suite.failures.screen);
+        early_exit::set_reports(suite.failures.update(failed, delivery));
+    });
+}
+
+/// Returns the whole report of a failure, whatever earlier reports have said.
+fn full_report(failed: &FailedRun) -> String {
+    failure_report::full_text(failed, &suite::with(|suite| suite.failures.screen.blank()))
 }
 
 /// Prints the lines of a run that has passed: its title, any remarks and the `Passed` line.
 fn print_if_passed(test: &Test, lines: &TestLines, outcome: &Outcome) {
     let Outcome::Passed(PassedRun { run, line, matches, .. }) = outcome else { return };
     search::format_result(run, matches).lines().for_each(|line| lines.add(line));
-    warnings::format_new(outcome).lines().for_each(|line| lines.add(line));
+    suite::with(|suite| suite.warnings.format_new(outcome))
+        .lines()
+        .for_each(|line| lines.add(line));
     match lines.pending_count() {
         // Print the title only if a remark follows it.
         1 if omits_title(test, &run.options) => _ = lines.take(),
@@ -263,7 +279,7 @@ fn print_if_passed(test: &Test, lines: &TestLines, outcome: &Outcome) {
     }
     failed_seeds::changed_run_note(run).lines().for_each(|line| lines.add(line));
     lines.flush();
-    if libtest::shows_output() {
+    if invocation().shows_output() {
         printing::to_captured_stderr(&run.log);
     }
 }
@@ -272,7 +288,7 @@ fn print_if_passed(test: &Test, lines: &TestLines, outcome: &Outcome) {
 /// Runs started by a tool skip this check, because listing the tests is slow.
 fn omits_title(test: &Test, options: &RunOptions) -> bool {
     let is_torture = record::name::tag(&test.name.path) == Some(record::name::TORTURE);
-    is_torture && options.report.is_none() && filter_hint::runs_multiple_tests()
+    is_torture && options.report.is_none() && invocation().runs_multiple_tests()
 }
 
 fn write_bundle(test: &Test, outcome: &Outcome, has_ended: bool) {
@@ -305,7 +321,7 @@ fn stuck_reporter(test: &Test, lines: &Arc<TestLines>) -> StuckReporter {
         let _reporting = early_stop::delay_stop();
         // The process is about to end, so even a duplicate gets its report now.
         if let Some(failed) = outcome.failed() {
-            failure_groups::add(failed, false);
+            suite::with(|suite| suite.failures.add(failed, false));
         }
         report_outcome(&test, &lines, &outcome, &Delivery::Now);
         write_bundle(&test, &outcome, false);

@@ -2,6 +2,6 @@
 
 pub(crate) mod child_test;
 pub(crate) mod early_exit;
-pub(crate) mod libtest;
+pub(crate) mod invocation;
 pub(crate) mod part_filters;
 pub(crate) mod test_name;

@@ -17,8 +17,9 @@ use labrt::Failure;
 use record::{FailureKind, Finding};
 
 use crate::driver::leftovers;
-use crate::program::test_name::{TestName, ignored_flag};
-use crate::program::{early_exit, libtest};
+use crate::program::early_exit;
+use crate::program::invocation::invocation;
+use crate::program::test_name::TestName;
 use crate::report::outcome::{FailedRun, Outcome, Run};
 use tester_core::run::options::RunOptions;
 
@@ -42,8 +43,8 @@ pub(super) fn send_outcome(outcome: &Outcome) {
 pub(super) fn run_test(test: &TestName, options: &RunOptions) -> Outcome {
     let mut command = tester_core::platform::self_command();
     command.env_remove("LAB_REPORT").env_remove("LAB_RUNS");
-    command.args(libtest::is_uncaptured().then_some("--nocapture"));
-    command.args(libtest::shows_output().then_some("--show-output"));
+    command.args(invocation().is_uncaptured.then_some("--nocapture"));
+    command.args(invocation().shows_output().then_some("--show-output"));
     run(command, test, options, Duration::MAX)
 }
 
@@ -60,7 +61,7 @@ pub(super) fn run_simulated(test: &TestName, options: &RunOptions, timeout: Dura
 }
 
 fn run(mut command: Command, test: &TestName, options: &RunOptions, timeout: Duration) -> Outcome {
-    command.args([&test.path, "--exact"]).args(ignored_flag());
+    command.args([&test.path, "--exact"]).args(invocation().ignored_flag());
     command.env("LAB_SEED", options.config.seed.to_string()).stdout(Stdio::null());
     let mut outcome = collect_outcome(&mut command, timeout).unwrap_or_else(|error| {
         let failure = Failure {

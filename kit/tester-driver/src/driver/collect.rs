@@ -9,6 +9,7 @@ use story::{Steps, TraceSummary};
 
 use crate::driver::programs;
 use crate::driver::single_run::Test;
+use crate::driver::suite;
 use crate::report::outcome::{Counts, Details, Explanation, FailedRun, Outcome, PassedRun, Run};
 use crate::report::{first_mistakes, logging, script_file, warnings};
 use tester_core::run::context::Context;
@@ -17,7 +18,7 @@ use tester_core::run::custom_report::CustomReport;
 use tester_core::run::options::RunOptions;
 use tester_core::run::overrides::EarlyEnd;
 use tester_core::run::sampler::StateForm;
-use tester_core::run::{findings, handbook, post_run};
+use tester_core::run::{console, findings, handbook, post_run};
 use tester_core::{count_faults, injection_lines};
 
 /// Reads a run's context after its end. The watchdog has a clone, in case the run gets stuck.
@@ -47,7 +48,15 @@ impl Collector {
             (inconclusive_checks, found) = post_run::run_all(&self.context, &mut ended.stats);
             failure = found.or(failure);
         }
-        warnings::warn_of_missed_states(&self.context, failure.is_some() || self.is_replay);
+        warnings::warn_of_missed_states(&self.context);
+        // A failure report names spent budgets itself.
+        if failure.is_none()
+            && !self.is_replay
+            && self.context.state().servers.sampler.any_budget_spent()
+            && suite::with(|suite| suite.warnings.is_new("spent budgets"))
+        {
+            console::print("note: to save time, long runs have their views checked only in part\n");
+        }
         let outcome = match failure {
             None => Outcome::Passed(self.passed(ended, inconclusive_checks)),
             Some(failure) => Outcome::Failed(self.failed(ended, failure, inconclusive_checks)),

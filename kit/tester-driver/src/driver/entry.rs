@@ -6,7 +6,7 @@ use labrt::Clock;
 
 use crate::driver::single_run::{Test, TestKind};
 use crate::driver::{must_run_serially, run_test};
-use crate::program::libtest;
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use tester_core::run::context::Context;
 use tester_core::run::options::RunOptions;
@@ -58,7 +58,7 @@ pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 's
 pub fn test_mostly_waiting(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     let environment = RunOptions::from_env();
     // The output of two tests must not interleave, in a bundle or on the screen.
-    let shows_lines = environment.bundle.is_some() || libtest::is_uncaptured();
+    let shows_lines = environment.bundle.is_some() || invocation().is_uncaptured;
     run(
         title,
         body,

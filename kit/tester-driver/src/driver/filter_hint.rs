@@ -10,19 +10,15 @@ mod rewrite_args;
 mod skip_binary;
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
 use std::path::Path;
 
 use record::name::{TORTURE, leaf};
 
-use crate::program::{early_exit, test_name};
-use tester_core::run::locks::Shared;
+use crate::program::early_exit;
+use crate::program::invocation::{Invocation, invocation, list_tests};
 
 /// The threshold, from 0 to 1, for suggesting a name.
 const MIN_SIMILARITY: f64 = 0.6;
-
-const OPTIONS_WITH_VALUE: [&str; 7] =
-    ["-Z", "--color", "--format", "--logfile", "--shuffle-seed", "--skip", "--test-threads"];
 
 /// With these options, running no test may be intended.
 const NO_HINT_OPTIONS: [&str; 4] = ["--help", "--ignored", "--list", "--skip"];
@@ -33,8 +29,11 @@ const PATTERN_SIGNS: [char; 10] = ['|', '[', ']', '(', ')', '^', '$', '*', '+', 
 /// Runs before `main` in every binary that links the tester.
 #[ctor::ctor(unsafe)]
 fn before_main() {
-    skip_binary::exit_if_no_match();
-    restart_if_rewritten();
+    // With musl, the arguments are unavailable before `main`.
+    if std::env::args_os().next().is_some() {
+        skip_binary::exit_if_no_match();
+        restart_if_rewritten();
+    }
     // SAFETY: `print_hint_at_exit` does not unwind, and the process never unloads its code.
     unsafe { libc::atexit(print_hint_at_exit) };
 }
@@ -42,12 +41,12 @@ fn before_main() {
 /// libtest reads its arguments from the OS, so changing them requires a new process.
 fn restart_if_rewritten() {
     let Some(binary) = binary_name() else { return };
-    let arguments = arguments();
-    let rewritten = rewrite_args::rewrite(&arguments);
-    if rewritten == arguments {
+    let added = rewrite_args::added_options(invocation());
+    if added.is_empty() {
         return;
     }
-    let problem = match tester_core::platform::self_command().args(rewritten).status() {
+    let mut command = tester_core::platform::self_command();
+    let problem = match command.args(added).args(&invocation().arguments).status() {
         Ok(status) => match status.code() {
             Some(code) => std::process::exit(code),
             None => status.to_string(),
@@ -58,17 +57,12 @@ fn restart_if_rewritten() {
     std::process::exit(early_exit::FAILURE_STATUS);
 }
 
-fn arguments() -> Vec<String> {
-    std::env::args_os().skip(1).map(|argument| argument.to_string_lossy().into_owned()).collect()
-}
-
 extern "C" fn print_hint_at_exit() {
     if early_exit::has_run_a_test() {
         return;
     }
-    let arguments = arguments();
-    let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-    let Some(filter) = only_filter(&arguments).filter(|_| is_binary_named(&package)) else {
+    let package = invocation().package.as_deref().unwrap_or_default();
+    let Some(filter) = only_filter(invocation()).filter(|_| is_binary_named(package)) else {
         return;
     };
     let mut tests = lab_tests();
@@ -76,39 +70,22 @@ extern "C" fn print_hint_at_exit() {
     if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
         return;
     }
-    tests.extend(tests_of_other_binaries(Path::new("tests"), &package, &tests));
-    if let Some(hint) = pattern_hint(&package, filter, &tests).or_else(|| hint(filter, &tests)) {
+    tests.extend(tests_of_other_binaries(Path::new("tests"), package, &tests));
+    if let Some(hint) = pattern_hint(package, filter, &tests).or_else(|| hint(filter, &tests)) {
         printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
     }
 }
 
-/// Returns the filters among the arguments of libtest, each with its index.
-fn filters(arguments: &[String]) -> Vec<(usize, &str)> {
-    let mut filters = Vec::new();
-    let mut arguments = arguments.iter().map(String::as_str).enumerate();
-    while let Some((index, argument)) = arguments.next() {
-        if OPTIONS_WITH_VALUE.contains(&argument) {
-            arguments.next();
-        } else if !argument.starts_with('-') {
-            filters.push((index, argument));
-        }
-    }
-    filters
-}
-
 /// Returns the filter if the arguments of libtest contain exactly one.
-fn only_filter(arguments: &[String]) -> Option<&str> {
-    if arguments
-        .iter()
-        .any(|argument| NO_HINT_OPTIONS.iter().any(|option| argument.starts_with(option)))
-    {
+fn only_filter(invocation: &Invocation) -> Option<&str> {
+    if invocation.has_any(&NO_HINT_OPTIONS) {
         return None;
     }
     let is_allowed =
         |c: char| c.is_alphanumeric() || "_:.-".contains(c) || PATTERN_SIGNS.contains(&c);
     let is_name = |filter: &str| filter.chars().all(is_allowed);
-    match filters(arguments)[..] {
-        [(_, filter)] if is_name(filter) => Some(filter),
+    match &invocation.filters[..] {
+        [filter] if is_name(filter) => Some(filter),
         _ => None,
     }
 }
@@ -123,45 +100,10 @@ fn binary_name() -> Option<String> {
     slips::test_crate_name(&tester_core::platform::self_path()).map(|name| name.replace('_', "-"))
 }
 
-fn list_tests(arguments: &[&str]) -> Vec<String> {
-    try_list_tests(arguments).unwrap_or_default()
-}
-
-/// Returns `None` if libtest gives no list.
-fn try_list_tests(arguments: &[impl AsRef<OsStr>]) -> Option<Vec<String>> {
-    let output =
-        tester_core::platform::self_command().arg("--list").args(arguments).output().ok()?;
-    let lines = String::from_utf8_lossy(&output.stdout);
-    let tests = lines.lines().filter_map(|line| line.strip_suffix(": test"));
-    output.status.success().then(|| tests.map(str::to_owned).collect())
-}
-
-/// Returns whether this process runs more than one test. Only the first call asks libtest.
-pub(super) fn runs_multiple_tests() -> bool {
-    static CACHE: Shared<Option<bool>> = Shared::new(None);
-    let ask = || try_list_tests(&arguments()).is_some_and(|selected| selected.len() > 1);
-    CACHE.with(|answer| *answer.get_or_insert_with(ask))
-}
-
-/// Returns whether libtest has other arguments than filters.
-pub(super) fn has_options() -> bool {
-    arguments().iter().any(|argument| argument.starts_with('-'))
-}
-
-/// Returns the tests that this process runs. libtest's list also has those that it ignores.
-pub(super) fn selected_tests() -> Vec<String> {
-    let mut tests = try_list_tests(&arguments()).unwrap_or_default();
-    if test_name::ignored_flag().is_none() {
-        let ignored = list_tests(&["--ignored"]);
-        tests.retain(|test| !ignored.contains(test));
-    }
-    tests
-}
-
 /// Returns this binary's tests, except unit tests: those in a `tests` module or under `src`.
 fn lab_tests() -> Vec<String> {
     let code = read_sources(Path::new("src")).concat();
-    let mut tests = list_tests(&[]);
+    let mut tests = list_tests(&[""]).unwrap_or_default();
     tests.retain(|test| !test.split("::").any(|part| part == "tests"));
     tests.retain(|test| !code.contains(&format!("fn {}(", leaf(test))));
     tests
@@ -383,8 +325,8 @@ mod tests {
     #[test]
     fn hint_requires_exactly_one_filter() {
         let filter = |line: &str| {
-            let arguments: Vec<String> = line.split_whitespace().map(str::to_owned).collect();
-            only_filter(&arguments).map(str::to_owned)
+            let arguments = line.split_whitespace().map(str::to_owned).collect();
+            only_filter(&Invocation::parse(arguments)).map(str::to_owned)
         };
         assert_eq!(filter("2a --exact --nocapture --test-threads 1").as_deref(), Some("2a"));
         for silent in ["", "2a 2b", "--list 2a", "2a --skip 2b", "a/b"] {

@@ -7,19 +7,18 @@
 use labrt::time::Duration;
 
 use crate::driver::single_run::Test;
+use crate::driver::suite::Suite;
 use crate::driver::{early_stop, progress, replay, suite};
-use crate::report::failure_groups::{self, Delivery};
+use crate::program::early_exit;
+use crate::report::failure_groups::Delivery;
 use crate::report::outcome::{FailedRun, Outcome};
-use crate::report::{past_runs, warnings};
+use crate::report::past_runs;
 use tester_core::run::console;
-use tester_core::run::locks::Shared;
 
 /// A run that needs less CPU time is replayed at once, which can make its verdict more precise.
 const MAX_QUICK_RUN: Duration = Duration::from_millis(100);
 
 const NO_STEPS_NOTE: &str = "no steps to show: this run is long, so only its command replays it";
-
-static POSTPONED: Shared<Vec<(Test, FailedRun)>> = Shared::new(Vec::new());
 
 pub(super) fn should_postpone(test: &Test, outcome: &Outcome) -> bool {
     let run = outcome.run();
@@ -33,7 +32,7 @@ pub(super) fn should_postpone(test: &Test, outcome: &Outcome) -> bool {
 /// Keeps a run for later, and adds the note that its report has until then.
 pub(super) fn postpone(test: &Test, outcome: &mut Outcome) {
     if let Outcome::Failed(failed) = outcome {
-        POSTPONED.with(|runs| runs.push((test.clone(), failed.clone())));
+        suite::with(|suite| suite.postponed.push((test.clone(), failed.clone())));
         failed.explanation.note = Some(NO_STEPS_NOTE.to_owned());
     }
 }
@@ -41,8 +40,8 @@ pub(super) fn postpone(test: &Test, outcome: &mut Outcome) {
 /// Does the postponed replays if all provided tests have finished. Only these are sure to call the
 /// tester, so no other test could be relied on to do it later.
 pub(super) fn run_if_last() {
-    let has_postponed = POSTPONED.with(|runs| !runs.is_empty());
-    if has_postponed && !suite::unfinished().into_iter().any(suite::is_provided) {
+    let is_last = |suite: &Suite| !suite.unfinished().iter().any(suite::is_provided);
+    if suite::with(|suite| !suite.postponed.is_empty() && is_last(suite)) {
         let _replaying = early_stop::delay_stop();
         run();
     }
@@ -51,8 +50,10 @@ pub(super) fn run_if_last() {
 /// Replays the postponed runs that still have the report of a cause. A student who waits at a
 /// terminal gets only the first cause's, because they fix that cause and then test again.
 pub(super) fn run() {
-    let postponed = POSTPONED.with(std::mem::take);
-    let mut reported = failure_groups::reported_tests();
+    let (postponed, mut reported) = suite::with(|suite| {
+        let reported = suite.failures.reported().into_iter().map(|it| it.run.test.clone());
+        (std::mem::take(&mut suite.postponed), Vec::from_iter(reported))
+    });
     if early_stop::is_enabled() {
         reported.truncate(1);
     }
@@ -73,8 +74,10 @@ fn explain(test: &Test, first: &FailedRun) {
         test.progress.start_printing(test.name.replay(options), interval, console::print_wrapped);
     let outcome = replay::explain(test, Outcome::Failed(first.clone()));
     if let Some(failed) = outcome.failed() {
-        console::print(warnings::format_new(&outcome));
-        failure_groups::update_final_output(failed, &Delivery::AtExit);
+        suite::with(|suite| {
+            console::print(suite.warnings.format_new(&outcome));
+            early_exit::set_reports(suite.failures.update(failed, &Delivery::AtExit));
+        });
         past_runs::replace(first, &outcome);
     }
 }

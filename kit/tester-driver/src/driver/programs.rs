@@ -14,13 +14,15 @@ use record::FailureKind;
 
 pub use super::leftovers::{spawn, temp_folder};
 use super::single_run::{Test, TestKind};
-use super::{child_run, early_stop, must_run_serially, run_test, suite};
+use super::{
+    child_run, early_stop, full_report, must_run_serially, print_failure, run_test, suite,
+};
 use crate::program::early_exit;
-pub use crate::program::libtest::wants_output;
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 pub use crate::report::json_lines::is_graded;
 use crate::report::outcome::FailedRun;
-use crate::report::{failure_groups, failure_report, json_lines, past_runs};
+use crate::report::{json_lines, past_runs};
 pub use tester_core::cluster::description::shorten;
 use tester_core::run::console;
 use tester_core::run::context::Context;
@@ -58,6 +60,11 @@ pub fn test<F: Fn(&Context) + Send + Sync + 'static>(title: &str, body: F) {
     let name = TestName::current(std::any::type_name::<F>(), title);
     let test = Test::new(name, TestKind::RealFiles, Arc::new(body));
     run_test(&test, &options, must_run_serially(environment));
+}
+
+/// Returns whether the user has asked to see what the processes of a test print.
+pub fn wants_output() -> bool {
+    invocation().is_uncaptured || invocation().shows_output()
 }
 
 /// Changes the working directory until the run ends.
@@ -116,7 +123,7 @@ pub fn warn_of_twin(path: &str) {
         return;
     }
     let caller = TestName::current("", "");
-    suite::mark_started(&caller);
+    suite::with(|suite| suite.mark_started(&caller));
     let name = TestName { path: path.to_owned(), ..caller };
     past_runs::hash_sources();
     let mut passed = Vec::new();
@@ -139,19 +146,17 @@ pub fn warn_of_twin(path: &str) {
             past_runs::add_batch(&passed, &outcome);
             FAILED_TWIN.set(Some(Arc::new(failed.clone())));
             // With the suite's own seed, the twin will fail again when its turn comes.
-            let is_selected = || suite::selected().iter().any(|test| test.path == path);
+            let is_selected =
+                || suite::with(|it| it.selected().iter().any(|test| test.path == path));
             if run == 0 && early_stop::is_enabled() && is_selected() {
-                let delivery = failure_groups::add(failed, true);
-                failure_report::print("", failed, &delivery);
-                failure_groups::update_final_output(failed, &delivery);
-                suite::mark_finished(&name);
+                print_failure("", failed, &suite::with(|suite| suite.failures.add(failed, true)));
                 return early_stop::add_result(&outcome);
             }
-            if !failure_groups::is_new_warning(failed) {
+            if !suite::with(|suite| suite.failures.is_new_warning(failed)) {
                 return;
             }
             let warning = "a simulated version fails. Real processes still run, and they decide";
-            let report = failure_report::full_text(failed);
+            let report = full_report(failed);
             console::print(format!("warning: {warning}\n{report}\n"));
         }
         return;

@@ -18,7 +18,7 @@ use labrt::{Clock, RemoteClock};
 use real_crossbeam_channel::{RecvTimeoutError, Sender, unbounded};
 use record::replay::Replay;
 
-use crate::report::failure_groups;
+use crate::driver::suite;
 use tester_core::run::context::Context;
 use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
@@ -92,7 +92,8 @@ impl Progress {
             while end.recv_timeout(interval) == Err(RecvTimeoutError::Timeout) {
                 let has_failed =
                     progress.0.with(|run| run.as_ref().is_some_and(|it| it.has_failed));
-                let failures = if has_failed { String::new() } else { failure_groups::status() };
+                let failures =
+                    if has_failed { String::new() } else { suite::with(|it| it.failures.status()) };
                 // The report of a failed test helps more than a shorter run of this one.
                 let replay = failures.is_empty().then_some(&replay);
                 if let Some(state) =
@@ -266,7 +267,7 @@ mod tests {
             for (path, message) in [("b::late_2B", "no commit"), ("c::early_2A", "no leader")] {
                 let mut failed = crate::report::outcome::FailedRun::example(message, Some(path));
                 failed.run.test.path = path.to_owned();
-                failure_groups::add(&failed, true);
+                suite::with(|suite| suite.failures.add(&failed, true));
             }
             let progress = Progress::default();
             progress.track_run(42, &context());

@@ -13,8 +13,8 @@ use labrt::Clock;
 use record::FailureKind;
 use record::bundle::{FAILURE, FINDING, LOG, PAGE, SERVERS, STEPS, STORY};
 
-use crate::driver::replay;
 use crate::driver::single_run::{Replay, RunSetup, StuckReporter, Test, run_once};
+use crate::driver::{full_report, replay};
 use crate::report::bundle::{self, Draft, Recording};
 use crate::report::function_names::with_functions;
 use crate::report::outcome::Outcome;
@@ -190,7 +190,7 @@ fn finish_bundle(
     let servers = again.failed().map(|again| again.state_lines() + &again.description_lines());
     draft.write(SERVERS, bundle::truncate(&servers.unwrap_or_default()))?;
     if let Some(failed) = first.failed() {
-        draft.write(FAILURE, bundle::truncate(&(failure_report::full_text(failed) + &calls)))?;
+        draft.write(FAILURE, bundle::truncate(&(full_report(failed) + &calls)))?;
         draft.write(FINDING, failed.finding.file())?;
         if let Some(summary) = &failed.explanation.summary {
             draft.write(STORY, summary.story.file())?;

@@ -12,11 +12,12 @@ use story::{Progress, Search};
 use crate::driver::recording::RECORDING_LOCK;
 use crate::driver::single_run::{Replay, RunSetup, StuckReporter, Test, run_once};
 use crate::driver::step_consumers::StepConsumers;
+use crate::driver::{full_report, suite};
 use crate::program::early_exit;
-use crate::report::failure_groups::{self, Delivery};
+use crate::report::failure_groups::Delivery;
 use crate::report::outcome::{FailedRun, Outcome, PassedRun};
 use crate::report::server_states::{Coverage, Window};
-use crate::report::{failure_report, json_lines, logging, search, warnings};
+use crate::report::{json_lines, logging, search, warnings};
 use tester_core::run::console;
 use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
@@ -231,8 +232,8 @@ fn replay_once(
 fn first_run_reporter(first: Outcome) -> StuckReporter {
     Box::new(move |_| {
         if let Some(failed) = first.failed() {
-            console::print(failure_report::full_text(failed));
-            failure_groups::update_final_output(failed, &Delivery::Now);
+            console::print(full_report(failed));
+            suite::with(|it| early_exit::set_reports(it.failures.update(failed, &Delivery::Now)));
         }
         json_lines::append(&first);
         early_exit::print_final_output();

@@ -10,7 +10,8 @@ use record::{FailureKind, Finding};
 use crate::driver::collect::Collector;
 use crate::driver::progress::Progress;
 use crate::driver::scenario_queue::ScenarioQueue;
-use crate::driver::{child_run, early_stop, filter_hint, programs, watchdog};
+use crate::driver::{child_run, early_stop, programs, watchdog};
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::outcome::{FailedRun, Outcome, ScenarioFile};
 use crate::report::server_states::{self, Window};
@@ -95,7 +96,7 @@ impl Test {
     pub(super) fn needs_subprocess(&self) -> bool {
         self.uses_real_files()
             && !child_run::is_child()
-            && (RunOptions::from_env().runs > 1 || filter_hint::runs_multiple_tests())
+            && (RunOptions::from_env().runs > 1 || invocation().runs_multiple_tests())
     }
 
     /// Ends the test after a rebuild, if it starts binaries by their paths. Only Linux can start

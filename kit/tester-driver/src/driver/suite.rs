@@ -1,59 +1,86 @@
-//! Tracks which tests of this process have finished. libtest does not expose that.
+//! What the tests of this process have found so far.
 
 use std::collections::BTreeMap;
 
 use record::name;
 
-use crate::driver::filter_hint;
+use crate::driver::single_run::Test;
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
+use crate::report::failure_groups::Failures;
+use crate::report::outcome::FailedRun;
+use crate::report::warnings::Warnings;
 use tester_core::run::locks::{Once, Shared};
 
-static STATE: Shared<State> =
-    Shared::new(State { has_finished: BTreeMap::new(), last_started: String::new() });
-
-struct State {
+/// The state that the tests share. libtest does not expose its own.
+#[derive(Default)]
+pub(super) struct Suite {
     /// The tests that have called the tester, by their paths.
     has_finished: BTreeMap<String, bool>,
     /// The greatest path of a test that has started.
     last_started: String,
+    /// The course tests that have passed, if the suite may stop early.
+    pub(super) course_passes: Vec<TestName>,
+    /// The earliest part in which a course test or its twin has failed.
+    pub(super) failed_part: Option<char>,
+    /// Whether the timer of the early stop runs.
+    pub(super) has_timer: bool,
+    /// The failed runs whose replays wait for the last test.
+    pub(super) postponed: Vec<(Test, FailedRun)>,
+    pub(super) failures: Failures,
+    pub(super) warnings: Warnings,
+    /// The tests that libtest runs in this process, once it has been asked.
+    selected: Once<Vec<TestName>>,
 }
 
-pub(super) fn mark_started(test: &TestName) {
-    STATE.with(|state| {
+/// Calls `access` with the suite of this process. libtest calls each test without an argument, so
+/// the tests can share only a static.
+pub(super) fn with<R>(access: impl FnOnce(&mut Suite) -> R) -> R {
+    static SUITE: Once<Shared<Suite>> = Once::new();
+    SUITE.get_or_init(Shared::default).with(access)
+}
+
+impl Suite {
+    #[cfg(test)]
+    pub(super) fn of(paths: &[&str]) -> Self {
+        let selected = Vec::from_iter(paths.iter().map(|path| TestName::of("raft", path)));
+        Suite { selected: selected.into(), ..Suite::default() }
+    }
+
+    pub(super) fn mark_started(&mut self, test: &TestName) {
         // A twin may have its verdict before its turn.
-        state.has_finished.entry(test.path.clone()).or_insert(false);
-        if test.path > state.last_started {
-            state.last_started.clone_from(&test.path);
+        self.has_finished.entry(test.path.clone()).or_insert(false);
+        if test.path > self.last_started {
+            self.last_started.clone_from(&test.path);
         }
-    });
-}
+    }
 
-pub(super) fn mark_finished(test: &TestName) {
-    STATE.with(|state| state.has_finished.insert(test.path.clone(), true));
-}
+    pub(super) fn mark_finished(&mut self, test: &TestName) {
+        self.has_finished.insert(test.path.clone(), true);
+    }
 
-/// Returns the tests that libtest runs in this process. The first call asks libtest.
-pub(super) fn selected() -> &'static [TestName] {
-    static SELECTED: Once<Vec<TestName>> = Once::new();
-    SELECTED.get_or_init(|| {
-        let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
-        let name = |path| TestName { package: package.clone(), path, title: String::new() };
-        filter_hint::selected_tests().into_iter().map(name).collect()
-    })
-}
+    pub(super) fn is_running(&self, test: &TestName) -> bool {
+        self.has_finished.get(&test.path) == Some(&false)
+    }
 
-/// Returns the tests that are running or have not started.
-pub(super) fn unfinished() -> Vec<&'static TestName> {
-    let mut tests = Vec::from_iter(selected());
-    STATE.with(|state| {
-        tests.retain(|test| match state.has_finished.get(&test.path) {
+    pub(super) fn selected(&self) -> &[TestName] {
+        self.selected.get_or_init(|| {
+            let package = invocation().package.as_deref().unwrap_or_default();
+            invocation().selected_tests().iter().map(|path| TestName::of(package, path)).collect()
+        })
+    }
+
+    /// Returns the tests that are running or have not started.
+    pub(super) fn unfinished(&self) -> Vec<TestName> {
+        let mut tests = self.selected().to_vec();
+        tests.retain(|test| match self.has_finished.get(&test.path) {
             Some(has_finished) => !has_finished,
             // A plain `#[test]` never calls the tester. libtest starts tests in the order of their
             // paths, so `log::truncates` counts as finished when `raft::votes_2A` has started.
-            None => test.path > state.last_started,
+            None => test.path > self.last_started,
         });
-    });
-    tests
+        tests
+    }
 }
 
 /// Returns whether a test comes with its lab: a course test, a twin or a torture test.

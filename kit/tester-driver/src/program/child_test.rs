@@ -114,7 +114,10 @@ impl ChildTest {
     /// Returns the command that runs the test of this path in a child process.
     fn command(self, path: &str) -> Command {
         let mut command = tester_core::platform::self_command();
-        command.args([path, "--exact"]).args(super::test_name::ignored_flag()).args(self.arguments);
+        command
+            .args([path, "--exact"])
+            .args(super::invocation::invocation().ignored_flag())
+            .args(self.arguments);
         for (name, _) in std::env::vars_os() {
             let text = name.to_string_lossy();
             if text.starts_with("LAB_") || text.starts_with("RUST_") || text == "VERBOSE" {

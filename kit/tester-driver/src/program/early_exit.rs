@@ -3,47 +3,61 @@
 //! If a server calls `std::process::exit(0)`, the process ends with status 0 before
 //! libtest can print a result. `cargo test` would then count all tests as passed.
 
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::mem::take;
 
 use crate::program::test_name::TestName;
 use tester_core::platform;
-use tester_core::run::locks::Shared;
+use tester_core::run::locks::{Once, Shared};
 
 /// The status after a premature exit. libtest uses the same one for a failed test.
 pub(crate) const FAILURE_STATUS: i32 = 101;
 
-static RUNNING_TESTS: Shared<Vec<String>> = Shared::new(Vec::new());
+static STATE: Once<Shared<State>> = Once::new();
 
-/// Whether the tester itself ends the process. It has then printed an error.
-static ENDED_BY_TESTER: AtomicBool = AtomicBool::new(false);
+/// What the exit handlers need. Its texts are formatted already, because the thread-locals that a
+/// report uses are gone by then.
+#[derive(Clone, Default)]
+struct State {
+    running_tests: Vec<String>,
+    started_tests: usize,
+    /// Whether the tester itself ends the process. It has then printed an error.
+    is_ended_by_tester: bool,
+    reports: FinalReports,
+    /// The escaped lines that repeat a broken rule, and the number of seeds that each test runs.
+    warning: (String, u64),
+}
+
+/// The escaped text that follows libtest's result.
+#[derive(Clone, Default)]
+pub(crate) struct FinalReports {
+    /// The reports that have waited for the end.
+    pub(crate) deferred: String,
+    /// The same reports with the list of their causes, for a process that has run several tests.
+    pub(crate) summary: String,
+}
 
 #[derive(Debug)]
 pub(crate) struct RunningTest(String);
 
-/// The number of tests that have started. The first one registers [`check_at_exit`].
-static TESTS_STARTED: AtomicUsize = AtomicUsize::new(0);
+fn state() -> &'static Shared<State> {
+    STATE.get_or_init(Shared::default)
+}
 
-/// The reports that follow libtest's result. They are escaped already.
-pub(crate) static DEFERRED_REPORTS: Shared<String> = Shared::new(String::new());
+pub(crate) fn set_reports(reports: FinalReports) {
+    state().with(|state| state.reports = reports);
+}
 
-/// The same reports with the list of their causes, for a process that has run several tests.
-pub(crate) static FINAL_SUMMARY: Shared<String> = Shared::new(String::new());
+pub(crate) fn set_warning(text: String, seeds: u64) {
+    state().with(|state| state.warning = (text, seeds));
+}
 
-/// The escaped lines that repeat a broken rule, and the number of seeds that each test runs.
-pub(crate) static FINAL_WARNING: Shared<(String, u64)> = Shared::new((String::new(), 0));
-
-/// The lines that follow the reports if the suite stops early.
-pub(crate) static STOP_NOTE: Shared<String> = Shared::new(String::new());
-
-/// Prints [`DEFERRED_REPORTS`] or [`FINAL_SUMMARY`], once. If no test has failed, prints
-/// [`FINAL_WARNING`].
+/// Prints the final reports, once. If no test has failed, prints the warning.
 pub(crate) fn print_final_output() {
-    let [reports, summary] = [&DEFERRED_REPORTS, &FINAL_SUMMARY].map(|it| it.with(std::mem::take));
-    let has_several = TESTS_STARTED.load(Ordering::Relaxed) > 1;
-    print_unless_empty(if has_several { &summary } else { &reports });
-    let (warning, seeds) = FINAL_WARNING.with(std::mem::take);
+    let (has_several, reports, (warning, seeds)) =
+        state().with(|it| (it.started_tests > 1, take(&mut it.reports), take(&mut it.warning)));
+    print_unless_empty(if has_several { &reports.summary } else { &reports.deferred });
     // After a single run, its own warning is still on the screen.
-    if summary.is_empty() && (has_several || seeds > 1) {
+    if reports.summary.is_empty() && (has_several || seeds > 1) {
         print_unless_empty(&warning);
     }
 }
@@ -56,25 +70,28 @@ fn print_unless_empty(text: &str) {
 }
 
 pub(crate) fn has_run_a_test() -> bool {
-    TESTS_STARTED.load(Ordering::Relaxed) > 0
+    state().try_get().is_none_or(|state| state.started_tests > 0)
 }
 
 impl RunningTest {
     /// Marks a test as running until this value is dropped.
     pub(crate) fn new(name: &TestName) -> Self {
-        if TESTS_STARTED.fetch_add(1, Ordering::Relaxed) == 0 {
-            platform::on_exit(check_at_exit);
-            // Exit handlers run in reverse order of registration.
-            platform::on_exit_status(clear_reports_on_success);
-        }
-        RUNNING_TESTS.with(|running| running.push(name.path.clone()));
+        state().with(|state| {
+            if state.started_tests == 0 {
+                platform::on_exit(check_at_exit);
+                // Exit handlers run in reverse order of registration.
+                platform::on_exit_status(clear_reports_on_success);
+            }
+            state.started_tests += 1;
+            state.running_tests.push(name.path.clone());
+        });
         RunningTest(name.path.clone())
     }
 }
 
 impl Drop for RunningTest {
     fn drop(&mut self) {
-        RUNNING_TESTS.with(|running| {
+        state().with(|State { running_tests: running, .. }| {
             let position = running.iter().position(|path| *path == self.0);
             running.swap_remove(position.expect("`new` has added the test"));
         });
@@ -83,33 +100,33 @@ impl Drop for RunningTest {
 
 /// Ends the process after an error that the tester has printed.
 pub(crate) fn end_process(status: i32) -> ! {
-    ENDED_BY_TESTER.store(true, Ordering::Relaxed);
+    state().with(|state| state.is_ended_by_tester = true);
     print_final_output();
     std::process::exit(status)
 }
 
 /// If libtest succeeds, all failures came from `#[should_panic]` tests.
 extern "C" fn clear_reports_on_success(status: i32, _: *mut std::ffi::c_void) {
-    if status == 0 && RUNNING_TESTS.try_get().is_some_and(|running| running.is_empty()) {
-        DEFERRED_REPORTS.with(String::clear);
-        FINAL_SUMMARY.with(String::clear);
+    if status == 0 && state().try_get().is_some_and(|state| state.running_tests.is_empty()) {
+        set_reports(FinalReports::default());
     }
 }
 
 extern "C" fn check_at_exit() {
     // A thread that holds the lock now is in a test, and may never release it.
-    let running = RUNNING_TESTS.try_get().unwrap_or_else(|| vec!["a test".to_owned()]);
-    if running.is_empty() {
+    let in_a_test = || State { running_tests: vec!["a test".to_owned()], ..State::default() };
+    let state = state().try_get().unwrap_or_else(in_a_test);
+    if state.running_tests.is_empty() {
         return print_final_output();
     }
-    if ENDED_BY_TESTER.load(Ordering::Relaxed) {
+    if state.is_ended_by_tester {
         return;
     }
-    print_unless_empty(&DEFERRED_REPORTS.try_get().unwrap_or_default());
+    print_unless_empty(&state.reports.deferred);
     let text = format!(
         "--- FAIL: the process ended during {}\n    \
          a test or a server must not call std::process::exit\n",
-        running.join(", ")
+        state.running_tests.join(", ")
     );
     platform::exit_now(&text, FAILURE_STATUS);
 }

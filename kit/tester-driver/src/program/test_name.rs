@@ -5,6 +5,7 @@ use std::path::Path;
 use record::name;
 use record::replay::Replay;
 
+use crate::program::invocation::invocation;
 use tester_core::run::options::RunOptions;
 
 /// Identifies a test: its package, its libtest path and its title.
@@ -18,11 +19,16 @@ pub(crate) struct TestName {
 }
 
 impl TestName {
+    /// Returns the name of a test whose title is not known.
+    pub(crate) fn of(package: &str, path: &str) -> Self {
+        TestName { package: package.to_owned(), path: path.to_owned(), title: String::new() }
+    }
+
     /// Returns the running test's name, which libtest gives to its thread. If all tests share the
     /// main thread, falls back to the type name of the body's closure, which includes the test
     /// function.
     pub(crate) fn current(type_name: &str, title: &str) -> Self {
-        let mut name = Self::parse(type_name, std::env::var("CARGO_PKG_NAME").ok(), title);
+        let mut name = Self::parse(type_name, invocation().package.clone(), title);
         if let Some(path) = std::thread::current().name().filter(|path| *path != "main") {
             path.clone_into(&mut name.path);
         }
@@ -64,8 +70,7 @@ impl TestName {
     /// Returns the command that replays this test with these options.
     pub(crate) fn replay(&self, options: &RunOptions) -> Replay {
         let binary = tester_core::platform::self_path();
-        let mut replay =
-            self.replay_in_binary(&binary, std::env::var_os("CARGO_PKG_NAME").is_some());
+        let mut replay = self.replay_in_binary(&binary, invocation().package.is_some());
         replay.seed = options.config.seed;
         for (name, value) in options.replay_vars().split(' ').flat_map(|it| it.split_once('=')) {
             replay.set(name, value);
@@ -88,7 +93,7 @@ impl TestName {
         let mut replay = Replay::default();
         replay.package.clone_from(&self.package);
         replay.test = Some(self.path.clone());
-        replay.ignored = ignored_flag();
+        replay.ignored = invocation().ignored_flag();
         // The binary's name does not identify the package: several packages compile Raft's tests,
         // each against a different implementation.
         replay.program = (!knows_package).then(|| binary.to_owned());
@@ -100,12 +105,6 @@ impl TestName {
         replay.target = name.map(|name| format!("--test {}", name.replace('_', "-")));
         replay
     }
-}
-
-/// Returns the flag with which another process runs the current test, if it may be an ignored one.
-pub(crate) fn ignored_flag() -> Option<&'static str> {
-    const FLAG: &str = "--include-ignored";
-    std::env::args_os().any(|argument| argument == "--ignored" || argument == FLAG).then_some(FLAG)
 }
 
 #[cfg(test)]

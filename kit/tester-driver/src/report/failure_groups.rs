@@ -5,16 +5,24 @@ use std::sync::Arc;
 
 use record::{FailureKind, name};
 
+use crate::program::child_test;
+use crate::program::early_exit::FinalReports;
 use crate::program::test_name::TestName;
-use crate::program::{child_test, early_exit};
+use crate::report::failure_report::Screen;
 use crate::report::layout::{Layout, Style};
 use crate::report::order::{self, ListEntry, SortKey};
 use crate::report::outcome::FailedRun;
 use crate::report::{diagnosis, failure_report, footer, hints};
-use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
 
-static GROUPS: Shared<Vec<Group>> = Shared::new(Vec::new());
+/// The failures of a suite.
+#[derive(Default)]
+pub(crate) struct Failures {
+    groups: Vec<Group>,
+    /// The causes that have been shown as warnings.
+    warned: Vec<Cause>,
+    pub(crate) screen: Screen,
+}
 
 /// When the report of a failure is printed.
 #[derive(PartialEq)]
@@ -44,6 +52,7 @@ enum Cause {
 }
 
 /// A failed check.
+#[derive(PartialEq)]
 struct Symptom {
     kind: FailureKind,
     proven_causes: Vec<String>,
@@ -52,9 +61,10 @@ struct Symptom {
     waiting_for: Vec<String>,
 }
 
-/// Ignores the source line if other evidence matches, because many tests repeat the same check.
-impl PartialEq for Symptom {
-    fn eq(&self, other: &Self) -> bool {
+impl Symptom {
+    /// Ignores the source line if other evidence matches, because many tests repeat the same check.
+    /// So two symptoms can resemble a third, but not each other.
+    fn resembles(&self, other: &Self) -> bool {
         let has_same_wait = !self.waiting_for.is_empty() && self.waiting_for == other.waiting_for;
         (self.kind, &self.proven_causes) == (other.kind, &other.proven_causes)
             && (self.check_location == other.check_location
@@ -84,108 +94,93 @@ pub(crate) fn can_defer(failed: &FailedRun) -> bool {
         && !child_test::is_child()
 }
 
-/// Adds a run to its group, and decides when its report is printed.
-pub(crate) fn add(failed: &FailedRun, is_deferred: bool) -> Delivery {
-    let own = if is_deferred { Delivery::AtExit } else { Delivery::Now };
-    if failed.finding.kind == FailureKind::NotRun || RunOptions::edits().stop.is_some() {
-        return own;
-    }
-    if failed.run.test.is_course_test() || failed.run.test.is_twin() {
-        hints::HAS_COURSE_FAILURE.with(|has| *has = true);
-    }
-    let new = Group::new(failed, is_deferred);
-    let has_own_report = failure_report::needs_full_report(&failed.run.options);
-    let reference = GROUPS.with(|groups| {
+impl Failures {
+    /// Adds a run to its group, and decides when its report is printed.
+    pub(crate) fn add(&mut self, failed: &FailedRun, is_deferred: bool) -> Delivery {
+        let own = if is_deferred { Delivery::AtExit } else { Delivery::Now };
+        if failed.finding.kind == FailureKind::NotRun || RunOptions::edits().stop.is_some() {
+            return own;
+        }
+        let test = &failed.run.test;
+        self.screen.has_course_failure |= test.is_course_test() || test.is_twin();
+        let new = Group::new(failed, is_deferred);
+        let has_own_report = failure_report::needs_full_report(&failed.run.options);
         // A symptom can have the check of one group and the message of another. It joins them,
         // because the groups would otherwise depend on the order in which the tests end.
-        let matching = groups.extract_if(.., |group| group.causes.contains(&new.causes[0]));
+        let matching = self.groups.extract_if(.., |group| new.causes[0].is_among(&group.causes));
         let group = match matching.reduce(|one, other| one.join(other, true)) {
             Some(known) => known.join(new, is_deferred || has_own_report),
             None => new,
         };
-        let reference = (!group.has_report_of(failed)).then(|| group.cross_reference());
-        groups.push(group);
-        reference
-    });
-    match reference {
-        Some(reference) if !has_own_report => Delivery::Duplicate(reference),
-        _ => own,
+        let is_duplicate = !group.has_report_of(failed) && !has_own_report;
+        let delivery =
+            if is_duplicate { Delivery::Duplicate(group.cross_reference()) } else { own };
+        self.groups.push(group);
+        delivery
     }
-}
 
-/// Returns whether this is the first failure with its cause that the process shows as a warning.
-pub(crate) fn is_new_warning(failed: &FailedRun) -> bool {
-    static WARNED: Shared<Vec<Cause>> = Shared::new(Vec::new());
-    let cause = Cause::new(failed);
-    WARNED.with(|causes| {
-        let is_new = !causes.contains(&cause);
-        causes.push(cause);
+    /// Returns whether this is the first failure with its cause that the suite shows as a warning.
+    pub(crate) fn is_new_warning(&mut self, failed: &FailedRun) -> bool {
+        let cause = Cause::new(failed);
+        let is_new = !cause.is_among(&self.warned);
+        self.warned.push(cause);
         is_new
-    })
-}
+    }
 
-/// Updates the text that ends the process. Call this after a failure's replay.
-pub(crate) fn update_final_output(failed: &FailedRun, delivery: &Delivery) {
-    let lints = failure_report::find_lints(failed).of_machine;
-    GROUPS.with(|groups| {
-        if let Some(group) = groups.iter_mut().find(|group| group.has_report_of(failed)) {
+    /// Stores a failure after its replay, and returns the text that now ends the process.
+    pub(crate) fn update(&mut self, failed: &FailedRun, delivery: &Delivery) -> FinalReports {
+        if let Some(group) = self.groups.iter_mut().find(|group| group.has_report_of(failed)) {
             group.first = without_steps(failed);
             group.awaits_replay = *delivery == Delivery::AfterLateReplay;
             group.is_deferred = *delivery == Delivery::AtExit || group.awaits_replay;
         }
-        write_final_output(groups, &lints);
-    });
-}
-
-/// Updates the text that ends the process, which stops before these tests have finished.
-pub(crate) fn update_for_stop(unfinished: &[&TestName]) {
-    // Such a test might fail too, so no report may call a failure optional.
-    if unfinished.iter().any(|test| test.is_course_test()) {
-        hints::HAS_COURSE_FAILURE.with(|has| *has = true);
+        self.final_reports(&failure_report::find_lints(failed).of_machine)
     }
-    GROUPS.with(|groups| {
-        let lints = groups.iter().map(|group| failure_report::find_lints(&group.first).of_machine);
-        write_final_output(groups, &lints.max_by_key(Vec::len).unwrap_or_default());
-    });
-}
 
-/// Returns the test that has the report of each cause, in the order of the list.
-pub(crate) fn reported_tests() -> Vec<TestName> {
-    GROUPS.with(|groups| sorted(groups).iter().map(|it| it.first.run.test.clone()).collect())
-}
+    /// Returns the text that ends a process which stops before these tests have finished.
+    pub(crate) fn stop(&mut self, unfinished: &[TestName], note: &str) -> FinalReports {
+        // Such a test might fail too.
+        self.screen.has_course_failure |= unfinished.iter().any(TestName::is_course_test);
+        self.screen.rows_below = note.lines().count();
+        let lints = self.groups.iter().map(|it| failure_report::find_lints(&it.first).of_machine);
+        self.final_reports(&lints.max_by_key(Vec::len).unwrap_or_default())
+    }
 
-/// Returns what a progress line says about the failed tests. It is empty if there are none.
-pub(crate) fn status() -> String {
-    GROUPS.with(|groups| {
-        let Some(&first) = sorted(groups).first() else { return String::new() };
-        let count: usize = groups.iter().map(|group| group.tests.len()).sum();
+    /// Returns the run that has the report of each cause, in the order of the list.
+    pub(crate) fn reported(&self) -> Vec<&FailedRun> {
+        self.sorted().into_iter().map(|group| &group.first).collect()
+    }
+
+    /// Returns what a progress line says about the failed tests. It is empty if there are none.
+    pub(crate) fn status(&self) -> String {
+        let Some(&first) = self.reported().first() else { return String::new() };
+        let count: usize = self.groups.iter().map(|group| group.tests.len()).sum();
         let tests = if count == 1 { "test has" } else { "tests have" };
-        let command = first.first.replay_command();
+        let command = first.replay_command();
         format!(
             "; {count} {tests} failed, and this command reports the first cause:\n    {command}"
         )
-    })
-}
-
-fn sorted(groups: &[Group]) -> Vec<&Group> {
-    let entries = Vec::from_iter(groups.iter().map(Group::list_entry));
-    let mut listed = Vec::from_iter(groups.iter().zip(&entries));
-    listed.sort_by_cached_key(|(_, entry)| order::list_key(entry, &entries));
-    listed.into_iter().map(|(group, _)| group).collect()
-}
-
-fn write_final_output(groups: &[Group], lints: &[String]) {
-    let groups = sorted(groups);
-    let Some(first) = groups.first() else { return };
-    let deferred = groups.iter().filter(|group| group.is_deferred);
-    let reports = failure_report::format_all(deferred.map(|group| &group.first));
-    let mut parts = [format_groups(&groups, lints), reports.clone()];
-    // The first cause must end the output, even if it has no report here, like a `todo!`.
-    if !first.is_deferred {
-        parts.reverse();
     }
-    early_exit::FINAL_SUMMARY.with(|text| *text = parts.join("\n").trim_start().to_owned());
-    early_exit::DEFERRED_REPORTS.with(|text| *text = reports);
+
+    fn sorted(&self) -> Vec<&Group> {
+        let entries = Vec::from_iter(self.groups.iter().map(|it| it.list_entry(&self.screen)));
+        let mut listed = Vec::from_iter(self.groups.iter().zip(&entries));
+        listed.sort_by_cached_key(|(_, entry)| order::list_key(entry, &entries));
+        listed.into_iter().map(|(group, _)| group).collect()
+    }
+
+    fn final_reports(&self, lints: &[String]) -> FinalReports {
+        let groups = self.sorted();
+        let Some(first) = groups.first() else { return FinalReports::default() };
+        let runs = groups.iter().filter(|group| group.is_deferred).map(|group| &group.first);
+        let deferred = failure_report::format_all(runs, &self.screen);
+        let mut parts = [format_groups(&groups, lints, &self.screen), deferred.clone()];
+        // The first cause must end the output, even if it has no report here, like a `todo!`.
+        if !first.is_deferred {
+            parts.reverse();
+        }
+        FinalReports { deferred, summary: parts.join("\n").trim_start().to_owned() }
+    }
 }
 
 /// The steps of a long run need much memory.
@@ -196,6 +191,13 @@ fn without_steps(failed: &FailedRun) -> FailedRun {
 }
 
 impl Cause {
+    fn is_among(&self, causes: &[Cause]) -> bool {
+        causes.iter().any(|other| match (self, other) {
+            (Cause::Unknown(one), Cause::Unknown(other)) => one.resembles(other),
+            _ => self == other,
+        })
+    }
+
     fn new(failed: &FailedRun) -> Self {
         use FailureKind::{Deadlock, OutlivesKill, Panic, Todo};
         let FailedRun { failure, finding, details, .. } = failed;
@@ -252,12 +254,12 @@ impl Group {
         self
     }
 
-    fn list_entry(&self) -> ListEntry {
+    fn list_entry(&self, screen: &Screen) -> ListEntry {
         let deferred_rows = if self.awaits_replay {
             // It has no steps yet. A cause of the same part whose report has them comes first.
             Some(usize::MAX)
         } else {
-            self.is_deferred.then(|| failure_report::count_rows(&self.first))
+            self.is_deferred.then(|| failure_report::count_rows(&self.first, screen))
         };
         ListEntry { sort_key: self.sort_key.clone(), deferred_rows }
     }
@@ -278,19 +280,20 @@ impl Group {
         }
     }
 
-    fn is_beyond_course(&self) -> bool {
+    fn is_optional(&self, screen: &Screen) -> bool {
         self.tests.iter().all(|test| name::tag(&test.path) == Some(name::TORTURE))
-            && !hints::HAS_COURSE_FAILURE.get()
+            && !screen.has_course_failure
+            && !self.first.run.traits.is_in_extra_lab
     }
 
     /// Describes how many tests fail, and whether the course requires them.
-    fn describe_count(&self) -> String {
+    fn describe_count(&self, screen: &Screen) -> String {
         let count = self.tests.len();
         let mut text = format!("{count} {}", if count == 1 { "test" } else { "tests" });
         if count > 1 && matches!(self.causes[0], Cause::Unknown(_)) {
             text += " with this symptom";
         }
-        if self.is_beyond_course() && !self.first.run.traits.is_in_extra_lab {
+        if self.is_optional(screen) {
             text += "; only in `_X` tests";
         }
         text
@@ -298,10 +301,10 @@ impl Group {
 }
 
 /// Formats the list of causes, unless it would only repeat the report that follows it.
-fn format_groups(groups: &[&Group], lints: &[String]) -> String {
+fn format_groups(groups: &[&Group], lints: &[String], screen: &Screen) -> String {
     let mut text = Layout::for_stderr();
     if groups.len() > 1 || !groups[0].is_deferred {
-        write_causes(&mut text, groups, lints);
+        write_causes(&mut text, groups, lints, screen);
     }
     if let Some(group) = groups.iter().find(|group| diagnosis::suggests_search(&group.first)) {
         text.line(Style::Advice, "to search for a script of a few lines that breaks safety:");
@@ -311,7 +314,7 @@ fn format_groups(groups: &[&Group], lints: &[String]) -> String {
 }
 
 /// Lists the causes. `lints` name code that can cause any failure.
-fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String]) {
+fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String], screen: &Screen) {
     text.line(Style::Failure, "causes of the failures, earliest part first:");
     for (number, group) in (1..).zip(groups) {
         let kind = group.first.finding.kind;
@@ -320,7 +323,7 @@ fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String]) {
         let test = group.first.run.test.short_name();
         text.line(
             Style::Strong,
-            &format!("{number:2}. {class} in {test} ({})", group.describe_count()),
+            &format!("{number:2}. {class} in {test} ({})", group.describe_count(screen)),
         );
         text.push_indented(Style::Plain, &diagnosis::headline_with_caveat(&group.first));
         // A deferred report has the command. Any other report is far above the list.
@@ -328,7 +331,7 @@ fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String]) {
             text.command(&group.first.replay_command());
         }
     }
-    if groups.iter().any(|it| it.is_beyond_course() && !it.first.run.traits.is_in_extra_lab) {
+    if groups.iter().any(|it| it.is_optional(screen)) {
         text.line(
             Style::Advice,
             "`_X` tests do not count for MIT's points, but a class may count them, and a `safety` \

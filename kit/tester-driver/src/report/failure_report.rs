@@ -7,7 +7,7 @@ use labrt::Backtrace;
 use record::FailureKind;
 use slips::Lints;
 
-use crate::program::libtest;
+use crate::program::invocation::invocation;
 use crate::report::diagnosis::{self, HEAD_TAIL_CHARS, diagnose};
 use crate::report::failure_groups::Delivery;
 use crate::report::function_names::with_functions;
@@ -17,7 +17,6 @@ use crate::report::steps::is_under_test;
 use crate::report::{difference, footer, hints, logging, search};
 use tester_core::VIEW_CAVEAT;
 use tester_core::run::console;
-use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
 
 /// Applies only to a report with a trace summary.
@@ -29,17 +28,28 @@ const MAIN_THREADS: [&str; 4] = ["'main' #0", "run", "main", record::bundle::POS
 /// This promises no report for a certain test, because a simpler one may still take its place.
 const DEFERRED_NOTE: &str = "the reports follow at the end";
 
-static SHOWN_ADVICE: Shared<ShownAdvice> = Shared::new(ShownAdvice(Vec::new()));
-
-/// The advice already shown, which later reports omit.
+/// What surrounds a report in the output.
 #[derive(Default)]
-struct ShownAdvice(Vec<String>);
+pub(crate) struct Screen {
+    /// The advice that earlier reports have given.
+    shown_advice: Vec<String>,
+    /// Whether a course test has failed. Its bug may also be why a torture test fails, so no report
+    /// may call that failure optional.
+    pub(super) has_course_failure: bool,
+    /// The rows that follow the last report if the suite stops early.
+    pub(super) rows_below: usize,
+}
 
-impl ShownAdvice {
-    fn is_new(&mut self, advice: &str) -> bool {
-        let is_new = !self.0.iter().any(|given| given == advice);
+impl Screen {
+    /// Returns a screen for the same suite on which no advice has appeared yet.
+    pub(crate) fn blank(&self) -> Self {
+        Screen { shown_advice: Vec::new(), ..*self }
+    }
+
+    pub(super) fn is_new(&mut self, advice: &str) -> bool {
+        let is_new = !self.shown_advice.iter().any(|given| given == advice);
         if is_new {
-            self.0.push(advice.to_owned());
+            self.shown_advice.push(advice.to_owned());
         }
         is_new
     }
@@ -54,7 +64,7 @@ impl ShownAdvice {
 /// Whether each failure needs its own report: a tool reads it, or the user has asked for details.
 pub(crate) fn needs_full_report(options: &RunOptions) -> bool {
     let is_for_tool =
-        options.report.is_some() || options.bundle.is_some() || libtest::is_machine_readable();
+        options.report.is_some() || options.bundle.is_some() || invocation().is_machine_readable();
     is_for_tool
         || logging::is_enabled(options)
         || options.config.backtrace
@@ -62,39 +72,36 @@ pub(crate) fn needs_full_report(options: &RunOptions) -> bool {
 }
 
 /// Prints a failure, omitting what earlier reports said. `title` is the test's output so far.
-pub(crate) fn print(title: &str, failed: &FailedRun, delivery: &Delivery) {
+pub(crate) fn print(title: &str, failed: &FailedRun, delivery: &Delivery, screen: &mut Screen) {
     let path = &failed.run.test.path;
     let mut text = Layout::for_stderr();
-    // With the lock held, the report that has the advice is also the first on the screen.
-    SHOWN_ADVICE.with(|advice| {
-        match (todo_task(failed), delivery) {
-            _ if failed.finding.kind == FailureKind::NotRun => {
-                text.line(Style::Plain, &format!("NOT RUN {path}: {}", failed.failure.message));
-            }
-            (Some(_), Delivery::Duplicate(reference)) => {
-                text.line(Style::Todo, &format!("TODO {path}: {reference}"));
-            }
-            (Some(task), _) => {
-                text.line(Style::Todo, &todo_line(failed, task, advice));
-                failed.web_command().inspect(|command| text.command(command));
-            }
-            (None, Delivery::Duplicate(reference)) => write_message(&mut text, failed, reference),
-            (None, Delivery::AtExit | Delivery::AfterLateReplay) => {
-                text.line(Style::Plain, title);
-                write_message(&mut text, failed, "");
-                advice.write_once(&mut text, Style::Advice, DEFERRED_NOTE);
-            }
-            (None, Delivery::Now) => {
-                text.line(Style::Plain, title);
-                let mut report = text.empty_copy();
-                write_report(&mut report, failed, &find_lints(failed), advice);
-                text.append(report);
-            }
+    match (todo_task(failed), delivery) {
+        _ if failed.finding.kind == FailureKind::NotRun => {
+            text.line(Style::Plain, &format!("NOT RUN {path}: {}", failed.failure.message));
         }
-        console::print_raw(&text.finish());
-    });
-    if libtest::is_machine_readable() && !libtest::is_uncaptured() {
-        printing::to_captured_stderr(full_text(failed));
+        (Some(_), Delivery::Duplicate(reference)) => {
+            text.line(Style::Todo, &format!("TODO {path}: {reference}"));
+        }
+        (Some(task), _) => {
+            text.line(Style::Todo, &todo_line(failed, task, screen));
+            failed.web_command().inspect(|command| text.command(command));
+        }
+        (None, Delivery::Duplicate(reference)) => write_message(&mut text, failed, reference),
+        (None, Delivery::AtExit | Delivery::AfterLateReplay) => {
+            text.line(Style::Plain, title);
+            write_message(&mut text, failed, "");
+            screen.write_once(&mut text, Style::Advice, DEFERRED_NOTE);
+        }
+        (None, Delivery::Now) => {
+            text.line(Style::Plain, title);
+            let mut report = text.empty_copy();
+            write_report(&mut report, failed, &find_lints(failed), screen);
+            text.append(report);
+        }
+    }
+    console::print_raw(&text.finish());
+    if invocation().is_machine_readable() && !invocation().is_uncaptured {
+        printing::to_captured_stderr(full_text(failed, screen));
     }
 }
 
@@ -112,30 +119,30 @@ fn write_message(text: &mut Layout, failed: &FailedRun, reference: &str) {
 }
 
 /// Returns the reports of failed runs in reverse order, so that the first stays on the screen.
-pub(super) fn format_all<'a>(runs: impl Iterator<Item = &'a FailedRun>) -> String {
+pub(super) fn format_all<'a>(runs: impl Iterator<Item = &'a FailedRun>, screen: &Screen) -> String {
     let mut reports = Vec::new();
-    let mut advice = ShownAdvice::default();
+    let mut screen = screen.blank();
     for failed in runs {
         let mut text = Layout::for_stderr();
-        write_report(&mut text, failed, &find_lints(failed), &mut advice);
+        write_report(&mut text, failed, &find_lints(failed), &mut screen);
         reports.insert(0, text.finish());
     }
     reports.join("\n")
 }
 
 /// Returns the whole report, whatever earlier reports have said.
-pub(crate) fn full_text(failed: &FailedRun) -> String {
+pub(crate) fn full_text(failed: &FailedRun, screen: &Screen) -> String {
     let mut text = Layout::plain();
-    write_report(&mut text, failed, &find_lints(failed), &mut ShownAdvice::default());
+    write_report(&mut text, failed, &find_lints(failed), &mut screen.blank());
     text.finish()
 }
 
 /// Returns the length of the whole report on the narrowest terminal.
-pub(super) fn count_rows(failed: &FailedRun) -> usize {
+pub(super) fn count_rows(failed: &FailedRun, screen: &Screen) -> usize {
     // A report must not lose its place on the last screen because it knows more.
     let failed = &difference::without_evidence(failed);
     let mut text = Layout::for_measuring();
-    write_report(&mut text, failed, &find_lints(failed), &mut ShownAdvice::default());
+    write_report(&mut text, failed, &find_lints(failed), &mut screen.blank());
     text.rows()
 }
 
@@ -153,7 +160,7 @@ pub(super) fn find_lints(failed: &FailedRun) -> Lints {
 
 /// Writes the verdict, the trace summary or server states, the view, hints, logs, the first
 /// difference and commands.
-fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, advice: &mut ShownAdvice) {
+fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &mut Screen) {
     let FailedRun { run, finding, details, explanation, .. } = failed;
     let wants_details = run.options.config.backtrace;
     text.line(Style::Failure, &heading(failed, text.width()));
@@ -167,7 +174,7 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, advice: &m
         return text.push_unwrapped(&search::format_result(run, &explanation.matches));
     }
     if let Some(line) = &run.log_side_effect {
-        advice.write_once(text, Style::Advice, &format!("note: {line}"));
+        screen.write_once(text, Style::Advice, &format!("note: {line}"));
     }
     let has_steps = write_steps(text, failed);
     let shown_changes = explanation.summary.as_ref().and_then(|it| it.breach_changes.as_deref());
@@ -180,7 +187,7 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, advice: &m
         }
     }
     text.push_indented(Style::Plain, &failed.description_lines());
-    for hint in hints::select(failed, lints, |hint| advice.is_new(hint)) {
+    for hint in hints::select(failed, lints, screen) {
         text.push_indented(Style::Plain, &hint);
     }
     if wants_details {
@@ -191,9 +198,9 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, advice: &m
     text.push_unwrapped(&run.log);
     difference::write(text, failed);
     if let Some(line) = difference::missing_view_line(failed) {
-        advice.write_once(text, Style::Plain, &line);
+        screen.write_once(text, Style::Plain, &line);
     }
-    footer::write(text, failed, advice.is_new("the tools"));
+    footer::write(text, failed, screen);
 }
 
 /// Writes the trace summary, and returns whether there is one.
@@ -333,13 +340,13 @@ fn todo_task(failed: &FailedRun) -> Option<&String> {
 
 /// Returns the line that replaces the report of such a run. It names the student's next task, and
 /// points to the crate documentation.
-fn todo_line(failed: &FailedRun, task: &str, advice: &mut ShownAdvice) -> String {
+fn todo_line(failed: &FailedRun, task: &str, screen: &mut Screen) -> String {
     let mut line = format!("TODO {}: {task}", failed.run.test.path);
     if let Some(place) = diagnose(failed).places.first() {
         line += &format!(" ({place})");
         if let Some((package, _)) = place.split_once("/src/") {
             let page = format!("; read the crate docs in {package}/src/lib.rs");
-            if advice.is_new(&page) {
+            if screen.is_new(&page) {
                 line += &page;
             }
         }
@@ -362,7 +369,7 @@ mod tests {
         let mut failed = FailedRun::example(message, Some("lab/src/a.rs:140:9"));
         failed.finding = tester_core::run::findings::from_panic(&failed.failure);
         let line_of = |failed: &FailedRun| {
-            todo_line(failed, todo_task(failed).unwrap(), &mut ShownAdvice::default())
+            todo_line(failed, todo_task(failed).unwrap(), &mut Screen::default())
         };
         let line = "TODO election::x_2A: 2A: start an election (lab/src/a.rs:140); \
                     read the crate docs in lab/src/lib.rs\n";
@@ -400,7 +407,7 @@ mod tests {
             of_habit: vec!["a static".to_owned()],
         };
         let mut text = Layout::plain();
-        write_report(&mut text, &failed, &lints, &mut ShownAdvice::default());
+        write_report(&mut text, &failed, &lints, &mut Screen::default());
         let text = text.finish();
         for part in [
             "--- FAIL: election::x_2A at 5.000 s",

@@ -5,7 +5,7 @@
 use labrt::Clock;
 use record::FailureKind;
 
-use crate::program::early_exit::STOP_NOTE;
+use crate::report::failure_report::Screen;
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::FailedRun;
 use crate::report::{diagnosis, difference, search};
@@ -17,7 +17,8 @@ const SCREEN_ROWS: usize = 24 - 2;
 const ABORT_ROWS: usize = 6;
 
 /// Ends the report in `text`. Only the report to read first repeats its verdict and names tools.
-pub(super) fn write(text: &mut Layout, failed: &FailedRun, is_first: bool) {
+pub(super) fn write(text: &mut Layout, failed: &FailedRun, screen: &mut Screen) {
+    let is_first = screen.is_new("the tools");
     let mut footer = text.empty_copy();
     write_command(&mut footer, failed, is_first);
     if is_first {
@@ -26,8 +27,7 @@ pub(super) fn write(text: &mut Layout, failed: &FailedRun, is_first: bool) {
     write_twin(&mut footer, failed.details.twin.as_deref());
     if is_first {
         let abort_rows = if failed.finding.kind == FailureKind::Stuck { ABORT_ROWS } else { 0 };
-        let stop_rows = STOP_NOTE.get().lines().count();
-        if text.rows() + footer.rows() + abort_rows + stop_rows > SCREEN_ROWS {
+        if text.rows() + footer.rows() + abort_rows + screen.rows_below > SCREEN_ROWS {
             text.line(Style::Strong, &format!("failed: {}", headline(failed)));
         }
     }

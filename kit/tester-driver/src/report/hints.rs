@@ -6,10 +6,10 @@
 use record::{FailureKind, Finding, WriteRole};
 use slips::Lints;
 
+use crate::report::failure_report::Screen;
 use crate::report::outcome::FailedRun;
 use tester_core::cluster::ONE_SERVER_RULE;
 use tester_core::faults::LateRequests;
-use tester_core::run::locks::Shared;
 
 const MAX_HINTS: usize = 2;
 
@@ -19,29 +19,21 @@ const UNKNOWN_LINE_HINT: &str = "the optimiser has removed the caller's line. To
 /// The [extra requirement](tester_core::Context::asks_more) of a test that stores large or unusual data.
 pub const ANY_DATA_RULE: &str = "keys and values are any strings, of any size and in any number";
 
-/// Whether a course test has failed in this process. Its bug may also be why a torture test fails,
-/// so no report may call that failure optional.
-pub(super) static HAS_COURSE_FAILURE: Shared<bool> = Shared::new(false);
-
-/// Returns the formatted hints, the most specific first. `is_new` filters those that would be the
-/// same in many reports.
-pub(super) fn select(
-    failed: &FailedRun,
-    lints: &Lints,
-    mut is_new: impl FnMut(&str) -> bool,
-) -> Vec<String> {
+/// Returns the formatted hints, the most specific first. A hint that would be the same in many
+/// reports appears only in the first.
+pub(super) fn select(failed: &FailedRun, lints: &Lints, screen: &mut Screen) -> Vec<String> {
     let mut hints = Vec::new();
     // Code that bypasses the simulator can cause any failure.
     let bypasses = lints.of_machine.join("\n");
-    if !bypasses.is_empty() && is_new(&bypasses) {
+    if !bypasses.is_empty() && screen.is_new(&bypasses) {
         hints.push(bypasses);
     }
     if failed.details.callers.first().is_some_and(|caller| !caller.contains(".rs:")) {
         hints.push(UNKNOWN_LINE_HINT.to_owned());
     }
     hints.extend_from_slice(&failed.finding.hints);
-    for hint in general_hints(failed, lints) {
-        if hints.len() < MAX_HINTS && is_new(&hint) {
+    for hint in general_hints(failed, lints, screen.has_course_failure) {
+        if hints.len() < MAX_HINTS && screen.is_new(&hint) {
             hints.push(hint);
         }
     }
@@ -59,7 +51,7 @@ pub(super) fn format_hint(hint: &str) -> String {
 }
 
 /// Returns the hints about the sources and the test, rather than about this run.
-fn general_hints(failed: &FailedRun, lints: &Lints) -> Vec<String> {
+fn general_hints(failed: &FailedRun, lints: &Lints, has_course_failure: bool) -> Vec<String> {
     let mut hints = Vec::new();
     if let Some(name) = &failed.finding.shared_static {
         hints.push(format!(
@@ -78,7 +70,7 @@ fn general_hints(failed: &FailedRun, lints: &Lints) -> Vec<String> {
     {
         if failed.run.traits.is_in_extra_lab {
             hints.push(format!("in this test, {requirement}"));
-        } else if !HAS_COURSE_FAILURE.get() {
+        } else if !has_course_failure {
             hints.push(format!("this test asks for more than MIT's tests: {requirement}"));
         }
     }

@@ -1,8 +1,8 @@
 //! Wraps and colours text for a terminal.
 
 use std::env;
-use std::io::IsTerminal;
 
+use crate::program::invocation::invocation;
 use crate::report::function_names::with_functions;
 
 const INDENT: &str = "    ";
@@ -59,10 +59,9 @@ impl Layout {
 
     /// Creates a layout that uses colours if stderr supports them and the user allows them.
     pub(super) fn for_stderr() -> Self {
-        let arguments = Vec::from_iter(env::args_os().map(|it| it.display().to_string()));
-        let has_colours = std::io::stderr().is_terminal()
+        let has_colours = invocation().stderr_is_terminal
             && wants_colours(&|name| env::var(name).unwrap_or_default())
-            && !arguments.join("=").contains("--color=never");
+            && invocation().value_of("--color") != Some("never");
         Layout { has_colours, ..Layout::plain() }
     }
 

@@ -28,7 +28,7 @@ use labrt::time::Duration;
 use log::{LevelFilter, Log, Metadata, Record};
 use real_lazy_static::lazy_static;
 
-use crate::program::libtest;
+use crate::program::invocation::invocation;
 use crate::report::bundle::Tail;
 use crate::report::logger_conflict;
 use tester_core::cluster::log_names;
@@ -174,7 +174,7 @@ pub(crate) fn is_enabled(options: &RunOptions) -> bool {
 
 /// Returns whether debug lines are written immediately.
 pub(crate) fn is_streaming(options: &RunOptions) -> bool {
-    is_enabled(options) && libtest::is_uncaptured()
+    is_enabled(options) && invocation().is_uncaptured
 }
 
 /// Installs the logger, once per process and only if the options ask for lines.
@@ -203,7 +203,7 @@ fn try_install(options: &RunOptions) -> bool {
         );
         return false;
     }
-    if is_enabled(options) && !libtest::is_uncaptured() && !libtest::shows_output() {
+    if is_enabled(options) && !invocation().is_uncaptured && !invocation().shows_output() {
         console::print("note: add `-- --nocapture` to see the debug lines of tests that pass\n");
     }
     log::set_max_level(level(options));

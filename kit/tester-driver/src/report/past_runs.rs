@@ -16,6 +16,7 @@ use record::batch::{self, Batch, OF_SEEDS, OF_TESTER};
 use record::code::{Code, Present, built};
 use record::warning::WarnedRuns;
 
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::diagnosis;
 use crate::report::outcome::{FailedRun, Outcome};
@@ -168,9 +169,9 @@ pub(super) fn build_folder(binary: &Path) -> Option<&Path> {
 impl Build {
     fn current() -> Option<Self> {
         let binary = std::env::current_exe().ok()?;
-        let package = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR")?);
-        let workspace = slips::workspace_of(&package);
-        let lab_dirs = slips::with_dependencies(&package, workspace);
+        let package = invocation().package_dir.as_ref()?;
+        let workspace = slips::workspace_of(package);
+        let lab_dirs = slips::with_dependencies(package, workspace);
         let results_dir = build_folder(&binary)?.join(OF_TESTER);
         let started_at = SystemTime::now();
         Some(Build { results_dir, workspace: workspace.to_owned(), lab_dirs, binary, started_at })

@@ -2,10 +2,10 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
-use std::path::PathBuf;
 
 use record::scenario::{EXTENSION, FOLDER};
 
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::outcome::ScenarioFile;
 use crate::report::{json_lines, past_runs};
@@ -43,7 +43,7 @@ fn save(test: &str, script: &str) -> io::Result<String> {
     let path = folder.join(format!("{test}-{:08x}.{EXTENSION}", hasher.finish() as u32));
     std::fs::create_dir_all(folder)?;
     std::fs::write(&path, script)?;
-    let package = std::env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
+    let package = invocation().package_dir.clone();
     let relative = package.and_then(|it| path.strip_prefix(slips::workspace_of(&it)).ok());
     let shown = relative.unwrap_or(&path);
     Ok(printing::with_slashes(&shown.to_string_lossy()).into_owned())

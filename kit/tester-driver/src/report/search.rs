@@ -1,10 +1,9 @@
 //! Formats the results of a trace search (`LAB_GREP`), and suggests a search for a failure.
 
-use std::io::IsTerminal;
-
 use record::matches::{self, Matches};
 
 use crate::program::early_exit;
+use crate::program::invocation::invocation;
 use crate::report::outcome::{FailedRun, Run};
 use tester_core::run::options::RunOptions;
 
@@ -27,7 +26,7 @@ pub(crate) fn format_result(run: &Run, matches: &[String]) -> String {
         "cannot search: a run in real time records no steps; use a simulated test\n".to_owned()
     } else if matches.is_empty() {
         "cannot search: the run does not end, or its seed gives a different run\n".to_owned()
-    } else if std::io::stderr().is_terminal() {
+    } else if invocation().stderr_is_terminal {
         // Only the first row of a step begins at the margin.
         let lines = matches.iter().map(|line| line.trim_start());
         lines.map(|line| printing::wrap(line, printing::columns())).collect()

@@ -1,47 +1,82 @@
 //! Prints each test warning once per process, however many runs raise it, and counts these runs.
 
+use std::collections::BTreeSet;
+
 use record::warning::WarnedRuns;
 
-use crate::program::early_exit;
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
 use tester_core::run::console;
 use tester_core::run::context::Context;
-use tester_core::run::locks::{Once, Shared};
 use tester_core::run::options::RunOptions;
 use tester_core::run::output::Warning;
 use tester_core::run::sampler::StateForm;
 
-static SHOWN_SUBJECTS: Shared<Vec<String>> = Shared::new(Vec::new());
+/// The warnings of a suite.
+#[derive(Default)]
+pub(crate) struct Warnings {
+    shown_subjects: BTreeSet<String>,
+    broken_rules: Vec<WarnedRuns>,
+}
 
-static BUDGET_NOTE_PRINTED: Once<()> = Once::new();
+impl Warnings {
+    /// Returns whether the suite has not warned about this subject yet, and will do so now.
+    pub(crate) fn is_new(&mut self, subject: &str) -> bool {
+        self.shown_subjects.insert(subject.to_owned())
+    }
 
-/// Warns about atomics that bypass the simulator, before the first run of the process. dstest and
-/// the grader, which set `LAB_REPORT`, start too many processes to read the sources in each.
-pub(crate) fn warn_of_core_atomics(options: &RunOptions) {
-    static SEARCHED: Once<()> = Once::new();
-    SEARCHED.get_or_init(|| {
-        let lints = if options.report.is_none() { slips::core_atomics() } else { Vec::new() };
+    /// Warns about atomics that bypass the simulator, before the first run of the process. dstest
+    /// and the grader, which set `LAB_REPORT`, start too many processes to read the sources in each.
+    pub(crate) fn warn_of_core_atomics(&mut self, options: &RunOptions) {
+        if options.report.is_some() || !self.is_new("core's atomics") {
+            return;
+        }
+        let lints = slips::core_atomics();
         if !lints.is_empty() {
             console::print_wrapped(format!(
                 "warning: the simulator cannot see core::sync::atomic, so the tests may miss races\n    {}\n",
                 lints.join("\n    ")
             ));
         }
-    });
+    }
+
+    /// Formats the warnings that have not been shown yet.
+    pub(crate) fn format_new(&mut self, outcome: &Outcome) -> String {
+        // The report of a failure begins with its broken rule.
+        let in_report = outcome.failed().and(outcome.breach()).map(Warning::subject_of);
+        let mut text = Layout::plain();
+        for warning in &outcome.run().warnings {
+            if in_report.as_ref() == Some(&warning.subject) || !self.is_new(&warning.subject) {
+                continue;
+            }
+            let (first, rest) = warning.text.split_once('\n').unwrap_or((&warning.text, ""));
+            text.line(Style::Plain, &format!("warning: {first}"));
+            text.push_indented(Style::Plain, rest);
+            if outcome.run().options.runs > 1 {
+                text.command(&outcome.replay_command());
+            }
+        }
+        text.finish()
+    }
+
+    /// Counts a run that has passed with a broken rule. Returns the last lines of `cargo test`.
+    pub(crate) fn count_broken_rule(&mut self, outcome: &Outcome) -> Option<String> {
+        // A tool that reads the report counts these runs itself.
+        let is_counted = outcome.run().options.report.is_none();
+        let warned = outcome.warning().filter(|it| it.is_broken_rule && is_counted)?;
+        warned.add_to(&mut self.broken_rules);
+        Some(self.broken_rules[0].format("", printing::columns()))
+    }
 }
 
-/// Warns about states that the sampler missed. A failure report names spent budgets itself.
-pub(crate) fn warn_of_missed_states(context: &Context, has_report: bool) {
+/// Warns about the states that the sampler could not read.
+pub(crate) fn warn_of_missed_states(context: &Context) {
     let sampler = &context.state().servers.sampler;
     for (form, subject) in [(StateForm::View, "a view"), (StateForm::Description, "a description")]
     {
         if let Some(line) = sampler.first_panic(form) {
             context.state().warn_about(subject.to_owned(), line);
         }
-    }
-    if !has_report && sampler.any_budget_spent() && BUDGET_NOTE_PRINTED.set(()).is_ok() {
-        console::print("note: to save time, long runs have their views checked only in part\n");
     }
 }
 
@@ -52,45 +87,6 @@ pub(crate) fn merge(known: &mut Vec<Warning>, further: &[Warning]) {
             known.push(warning.clone());
         }
     }
-}
-
-/// Formats the warnings that have not been shown yet.
-pub(crate) fn format_new(outcome: &Outcome) -> String {
-    let mut warnings = Vec::from_iter(&outcome.run().warnings);
-    if let Some(breach) = outcome.failed().and(outcome.breach()) {
-        // The report begins with this.
-        warnings.retain(|warning| warning.subject != Warning::subject_of(breach));
-    }
-    SHOWN_SUBJECTS.with(|shown| {
-        warnings.retain(|warning| !shown.contains(&warning.subject));
-        shown.extend(warnings.iter().map(|warning| warning.subject.clone()));
-    });
-    let mut text = Layout::plain();
-    for warning in warnings {
-        let (first, rest) = warning.text.split_once('\n').unwrap_or((&warning.text, ""));
-        text.line(Style::Plain, &format!("warning: {first}"));
-        text.push_indented(Style::Plain, rest);
-        if outcome.run().options.runs > 1 {
-            text.command(&outcome.replay_command());
-        }
-    }
-    text.finish()
-}
-
-/// Counts a run that has passed with a broken rule, for the last lines of `cargo test`.
-pub(crate) fn repeat_broken_rule_at_exit(outcome: &Outcome) {
-    static BROKEN_RULES: Shared<Vec<WarnedRuns>> = Shared::new(Vec::new());
-    let Some(warned) = outcome.warning().filter(|it| it.is_broken_rule) else { return };
-    let options = &outcome.run().options;
-    // A tool that reads the report counts these runs itself.
-    if options.report.is_some() {
-        return;
-    }
-    BROKEN_RULES.with(|all| {
-        warned.add_to(all);
-        let text = all[0].format("", printing::columns());
-        early_exit::FINAL_WARNING.with(|last| *last = (text, options.runs));
-    });
 }
 
 /// Panics if a run passes with a warning, and `DENY_WARNINGS_OF` names the test's package. CI
