@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+pub(crate) const GIGABYTE: f64 = 1e9;
+
 /// The clock of a run or of the calling thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Clock {
@@ -44,6 +46,9 @@ pub struct Config {
     /// returning control to the scheduler. If a thread uses more, the watchdog
     /// reports that the thread is stuck.
     pub watchdog: Duration,
+    /// `LAB_MEMORY`, which is in GB: the bytes that the process may hold, plus 50 MB for each run
+    /// that goes on at the same time. Above that, the watchdog ends the process with a report.
+    pub memory: u64,
     /// `LAB_BACKTRACE`: whether reports contain the backtrace of every thread.
     pub backtrace: bool,
     /// Whether to keep all events of the trace and return them in
@@ -61,6 +66,7 @@ impl Default for Config {
             limit: Duration::from_secs(600),
             preempt: 4,
             watchdog: Duration::from_secs(10),
+            memory: 2_000_000_000,
             backtrace: false,
             keep_events: false,
         }
@@ -89,6 +95,9 @@ impl Config {
         }
         if self.watchdog != default.watchdog {
             add("LAB_WATCHDOG", self.watchdog.as_secs_f64().to_string());
+        }
+        if self.memory != default.memory {
+            add("LAB_MEMORY", (self.memory as f64 / GIGABYTE).to_string());
         }
         if self.backtrace {
             add("LAB_BACKTRACE", "1".into());

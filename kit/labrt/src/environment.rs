@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use lazy_static::lazy_static;
 
-use crate::config::{Clock, Config, Engine};
+use crate::config::{Clock, Config, Engine, GIGABYTE};
 
 lazy_static! {
     static ref CONFIG: Config = Variables::from_env(Config::read);
@@ -166,6 +166,10 @@ impl Config {
         )?;
         let watchdog =
             variables.read("LAB_WATCHDOG", "seconds of CPU time, above 0", parse_seconds)?;
+        let memory = variables.read("LAB_MEMORY", "a number of GB, above 0", |text| {
+            let bytes = text.parse::<f64>().ok()? * GIGABYTE;
+            (bytes >= 1.0 && bytes.is_finite()).then_some(bytes.round() as u64)
+        })?;
         Ok(Config {
             clock: clock.unwrap_or(default.clock),
             seed: seed.unwrap_or_else(rand::random),
@@ -173,6 +177,7 @@ impl Config {
             limit: limit.unwrap_or(default.limit),
             preempt: preempt.unwrap_or(default.preempt),
             watchdog: watchdog.unwrap_or(default.watchdog),
+            memory: memory.unwrap_or(default.memory),
             backtrace: variables.read_switch("LAB_BACKTRACE")?,
             keep_events: default.keep_events,
         })
@@ -249,6 +254,8 @@ mod tests {
             ("LAB_LIMIT", "1e-12", "above 0"),
             ("LAB_PREEMPT", "x", "whole number"),
             ("LAB_WATCHDOG", "", "above 0"),
+            ("LAB_MEMORY", "4GB", "a number of GB"),
+            ("LAB_MEMORY", "0", "above 0"),
             ("LAB_BACKTRACE", "2", "0 or 1"),
             ("LAB_SEEDS", "1", "LAB_SEED"),
             ("LAB_RUNS", "5", "is unknown"),

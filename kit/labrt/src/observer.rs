@@ -3,18 +3,21 @@
 use std::fmt;
 
 use crate::outcome::Run;
+use crate::output::Printer;
 use crate::trace::recorder::Recorder;
 
 /// The callback [`Observer::on_stuck`]. Its argument contains what is known
 /// about the run that cannot continue.
 pub type OnStuck = Box<dyn FnOnce(Run<()>) + Send>;
 
-/// Observes a run in virtual time. The observer has no effect on the run.
+/// Observes a run, and has no effect on it. In real time, only the printer is used.
 #[derive(Default)]
 pub struct Observer {
     /// Called for every step of the run.
     pub recorder: Option<Recorder>,
-    /// Called on a separate thread when the watchdog finds the run stuck, or
+    /// Receives what labstd's macros would print.
+    pub printer: Option<Printer>,
+    /// Called on a separate thread when the watchdog finds the run stuck or out of memory, or
     /// when a thread of the run has overflowed its stack. The callback gets the
     /// failure and, if available, the backtrace of the thread. When the
     /// callback returns, the process aborts, because there is no other way to

@@ -2,8 +2,9 @@
 //!
 //! std's fault handler only knows the stacks of std's threads, so an overflow in a coroutine would
 //! kill the process without a message. Our handler prints the thread's name and leaves the rest of
-//! the report to the watchdog, because little is safe in a signal handler. Above all, it must not
-//! allocate: infinite recursion often overflows inside the allocator, with its lock held.
+//! the report to the watchdog, because little is safe in a signal handler. Above all, infinite
+//! recursion often overflows inside the allocator, with its lock held. So the handler allocates only
+//! for a backtrace, and only if the fault is outside libc.
 
 pub(crate) mod report;
 
@@ -24,16 +25,19 @@ pub(crate) fn install() {
 
 /// If the fault is at the end of the thread's stack, reports the overflow and
 /// blocks the thread until the process ends.
-fn handle_fault(address: usize) {
+fn handle_fault(address: usize, may_allocate: bool) {
     if let Some(sim) = sim::current()
         && let Some(overflow) = sim.detect_overflow(address)
     {
         if !sim.is_replay() {
-            let mut message = LineBuffer::default();
+            let mut message = LineBuffer::EMPTY;
             let _ = writeln!(message, "\n{overflow}; seed {:#x}", sim.seed());
             printing::raw_to_stderr(message.text());
         }
         if sim.report_overflow(overflow) {
+            // The watchdog resolves the calls, because that needs more stack than the handler has.
+            let calls = may_allocate.then(std::backtrace::Backtrace::force_capture);
+            _ = sim.heartbeat().overflow_calls.set(calls);
             std::thread::sleep(REPORT_TIMEOUT);
         }
         std::process::abort();

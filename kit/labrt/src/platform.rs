@@ -6,8 +6,9 @@
 //! | item | purpose |
 //! |---|---|
 //! | [`OsThread`] | a thread of this process: its CPU time, and whether it waits |
-//! | [`snapshot`] | what another thread does |
+//! | [`snapshot`], [`sample`] | what another thread does |
 //! | [`thread_cpu`], [`process_cpu`] | CPU time |
+//! | [`peak_memory`], [`pause`] | a process that fills the memory |
 //! | [`on_fault`], [`with_signal_stack`], [`guard_size`] | stack overflows |
 //! | [`Stack`], [`mapping_limit`] | the memory of stacks |
 //! | [`name_this_thread`] | names for debuggers |
@@ -39,16 +40,21 @@ use linux as os;
 use macos as os;
 #[cfg(unix)]
 use unix as family;
+#[cfg(windows)]
+pub(crate) use windows_threads::{OsThread, pause, sample, snapshot};
 #[cfg(unix)]
-pub(crate) use {os::OsThread, unix_snapshot::snapshot};
+pub(crate) use {
+    os::OsThread,
+    unix_snapshot::{pause, sample, snapshot},
+};
 #[cfg(windows)]
 use {windows as family, windows as os};
-#[cfg(windows)]
-pub(crate) use {windows_threads::OsThread, windows_threads::snapshot};
 
 #[cfg(not(target_os = "linux"))]
 pub(crate) use corosensei::stack::DefaultStack as Stack;
-pub(crate) use family::{guard_size, on_fault, process_cpu, thread_cpu, with_signal_stack};
+pub(crate) use family::{
+    guard_size, on_fault, peak_memory, process_cpu, thread_cpu, with_signal_stack,
+};
 #[cfg(target_os = "linux")]
 pub(crate) use linux_stack::Stack;
 pub(crate) use os::name_this_thread;

@@ -13,10 +13,11 @@
 //! The watchdog finds out where the stuck thread is, calls the run's observer and
 //! aborts the process, because there is no other way to stop such a thread.
 //! Without an observer, it prints a report itself. It does the same for a thread
-//! that has overflowed its stack.
+//! that has overflowed its stack, and for one that fills the [`memory`].
 
 mod hang_report;
 pub(crate) mod heartbeat;
+mod memory;
 
 use std::collections::HashMap;
 use std::sync::atomic::Ordering::Relaxed;
@@ -34,6 +35,8 @@ use crate::outcome::Run;
 use crate::platform::{self, OsThread, Snapshot};
 use hang_report::WaitingThread;
 use heartbeat::Heartbeat;
+use memory::MemoryWatch;
+pub use memory::is_out_of_memory;
 
 /// How often the watchdog checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);
@@ -89,7 +92,7 @@ fn suggest_fix(library: Option<&str>, frames: &str) -> String {
 
 static HEARTBEATS: Mutex<Vec<Weak<Heartbeat>>> = Mutex::new(Vec::new());
 
-/// Starts to watch the simulation that the calling OS thread is about to run.
+/// Starts to watch the run that the calling OS thread is about to execute.
 pub(crate) fn watch(
     test_name: &str,
     config: &Config,
@@ -98,9 +101,10 @@ pub(crate) fn watch(
 ) -> Arc<Heartbeat> {
     static SPAWN_WATCHDOG: Once = Once::new();
     SPAWN_WATCHDOG.call_once(|| {
+        let memory = MemoryWatch::new();
         std::thread::Builder::new()
             .name("watchdog".into())
-            .spawn(watchdog_loop)
+            .spawn(move || watchdog_loop(memory))
             .expect("the operating system can start a thread");
     });
     let heartbeat = Arc::new(Heartbeat::new(test_name, config, replay, on_stuck));
@@ -173,7 +177,7 @@ impl LastBeat {
     }
 }
 
-fn watchdog_loop() {
+fn watchdog_loop(mut memory: MemoryWatch) {
     let mut last_beats: HashMap<*const Heartbeat, (LastBeat, HitCounter)> = HashMap::new();
     loop {
         std::thread::sleep(CHECK_INTERVAL);
@@ -182,12 +186,12 @@ fn watchdog_loop() {
         let alive: Vec<Arc<Heartbeat>> = watched.iter().filter_map(Weak::upgrade).collect();
         drop(watched);
         last_beats.retain(|known, _| alive.iter().any(|beat| Arc::as_ptr(beat) == *known));
-        for heartbeat in &alive {
+        for heartbeat in alive.iter().filter(|it| it.is_simulated) {
             // Check for an overflow before anything that allocates, because
             // the overflowed thread may hold the allocator's lock.
             if let Some(overflow) = heartbeat.overflow.get() {
                 let on_stuck = stop_watching(heartbeat);
-                abort_with(heartbeat, on_stuck, overflow.failure(), "  not known\n".into(), "");
+                abort_with(heartbeat, on_stuck, overflow.failed_run(&heartbeat.overflow_calls));
                 continue;
             }
             let key = Arc::as_ptr(heartbeat);
@@ -208,6 +212,7 @@ fn watchdog_loop() {
                 report_stuck(heartbeat, kind);
             }
         }
+        memory.check(&alive);
     }
 }
 
@@ -246,7 +251,7 @@ fn report_stuck(heartbeat: &Heartbeat, kind: StuckKind) {
         ));
     }
     let failure = Failure { message, location: None, thread, time };
-    abort_with(heartbeat, on_stuck, failure, frames, &call);
+    abort_with(heartbeat, on_stuck, failed_run(failure, frames, &call));
 }
 
 /// Stops watching a simulation, so that its failure is reported only once,
@@ -258,23 +263,21 @@ fn stop_watching(heartbeat: &Heartbeat) -> Option<OnStuck> {
     on_stuck
 }
 
-/// Passes the failure to the observer's callback, and aborts the process. The report appends `call`
-/// to the source location.
-fn abort_with(
-    heartbeat: &Heartbeat,
-    on_stuck: Option<OnStuck>,
-    failure: Failure,
-    frames: String,
-    call: &str,
-) {
-    let Some(report) = on_stuck else { std::process::abort() };
+/// Returns what is known about a run whose thread is at these frames. The report appends `call` to
+/// the source location.
+fn failed_run(failure: Failure, frames: String, call: &str) -> Run<()> {
     // This is only a note, not `Failure::location`: in a replay, the thread may be at a different
     // line of the same loop.
     let site = backtrace::innermost_site(&frames).map(|site| format!("at {site}{call}"));
-    let notes = site.into_iter().collect();
     let backtrace = Backtrace { thread: failure.thread.clone(), panicked: true, frames };
+    Run { notes: Vec::from_iter(site), backtraces: vec![backtrace], ..Run::failed(failure) }
+}
+
+/// Passes the run to the observer's callback, and aborts the process.
+fn abort_with(heartbeat: &Heartbeat, on_stuck: Option<OnStuck>, run: Run<()>) {
+    let Some(report) = on_stuck else { std::process::abort() };
     let report_and_abort = move || {
-        report(Run { notes, backtraces: vec![backtrace], ..Run::failed(failure) });
+        report(run);
         std::process::abort();
     };
     // Use a new thread, so that the watchdog keeps running. Name it after the test, because the

@@ -29,7 +29,12 @@ pub fn print_error_line(line: &str) {
 /// failure to write. Escapes control characters except line ends and tabs. In a
 /// test, libtest captures the text.
 pub fn to_captured_stderr(text: impl AsRef<[u8]>) {
-    eprint!("{}", IgnoreWriteErrors(&escaped_lines(&text)));
+    raw_to_captured_stderr(&escaped_lines(&text));
+}
+
+/// Like [`to_captured_stderr`], but escapes nothing.
+pub fn raw_to_captured_stderr(text: &str) {
+    eprint!("{}", IgnoreWriteErrors(text));
 }
 
 /// Text whose `Display` ignores a failure to write. If `Display` returned the

@@ -29,7 +29,7 @@ pub use abbreviate::{GAP, readable, without_middle};
 pub use abbreviate::{break_line, prefix, short_hash, truncated, with_hashed_middle};
 #[doc(hidden)]
 pub use diagnostic::print_error_line;
-pub use diagnostic::{raw_to_stderr, to_captured_stderr, to_stderr};
+pub use diagnostic::{raw_to_captured_stderr, raw_to_stderr, to_captured_stderr, to_stderr};
 pub use escape::{escape, escaped, escaped_lines, escaped_name};
 pub use panic_hook::escape_panics;
 pub use portability::{needs_unix, with_slashes};

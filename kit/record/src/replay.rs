@@ -7,13 +7,14 @@ use printing::{Shell, shell_quoted};
 use crate::name;
 
 /// The environment variables that can change a seeded run or its verdict.
-pub const VARIABLES: [&str; 11] = [
+pub const VARIABLES: [&str; 12] = [
     "LAB_CLOCK",
     "LAB_BACKTRACE",
     "LAB_CHECK",
     "LAB_EDITS",
     "LAB_ENGINE",
     "LAB_LIMIT",
+    "LAB_MEMORY",
     "LAB_PREEMPT",
     "LAB_SERVERS",
     "LAB_SWEEP",

@@ -15,6 +15,7 @@ mod filter_hint;
 mod findings_tests;
 mod late_replays;
 mod leftovers;
+mod own_tests;
 pub mod programs;
 mod progress;
 pub(crate) mod recording;
@@ -221,6 +222,11 @@ fn choose_delivery(test: &Test, outcome: &Outcome) -> Delivery {
 
 /// Prints the `Passed` line, the warnings and the failure report, and stores the result.
 fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome, delivery: &Delivery) {
+    // libtest keeps the text of all runs of a batch, so it gets only what it will show.
+    if outcome.failure().is_some() || outcome.run().options.runs == 1 || invocation().shows_output()
+    {
+        printing::raw_to_captured_stderr(&outcome.run().printed.text);
+    }
     if outcome.run().options.runs == 1 {
         print_if_passed(test, lines, outcome);
     }
@@ -323,6 +329,7 @@ fn stuck_reporter(test: &Test, lines: &Arc<TestLines>) -> StuckReporter {
         if let Some(failed) = outcome.failed() {
             suite::with(|suite| suite.failures.add(failed, false));
         }
+        console::print_raw(&suite::with(|suite| suite.captured_output()));
         report_outcome(&test, &lines, &outcome, &Delivery::Now);
         write_bundle(&test, &outcome, false);
         early_exit::print_final_output();

@@ -262,6 +262,7 @@ pub struct Journal {
     pub has_combined: bool,
     /// The steps, from the first.
     pub steps: Vec<Step>,
+    pub(crate) printed_bytes: usize,
     /// The step with the latest state of the coordinator.
     pub state: Option<usize>,
     /// The numbers of the outputs that existed when they were last read.
@@ -309,6 +310,18 @@ impl Journal {
         }
         self.steps.push(step);
         self.steps.len() - 1
+    }
+
+    /// Counts a printed text, and returns whether it becomes a step. A `println!` in a polling loop
+    /// would otherwise fill the memory.
+    pub(crate) fn has_room_for(&mut self, text: &str) -> bool {
+        self.printed_bytes += text.len();
+        self.has_all_prints()
+    }
+
+    pub(crate) fn has_all_prints(&self) -> bool {
+        const MAX_PRINTED_BYTES: usize = 1 << 20;
+        self.printed_bytes <= MAX_PRINTED_BYTES
     }
 
     /// Notes the call that the current thread handles, if any, as the one that has panicked.

@@ -210,8 +210,9 @@ impl thread::Program for Program {
         self.machine.first_id + self.who.number() as u32
     }
 
-    fn prints(&self, text: &str) {
+    fn prints(&self, text: &str) -> bool {
         let is_shown = tester::unstable::programs::wants_output();
+        let has_room = self.machine.journal.with(|journal| journal.has_room_for(text));
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again, and a search shows only its matches.
             if is_shown && !labrt::replaying() && !labrt::beside::is_repeated() && !self.has_ended()
@@ -220,8 +221,11 @@ impl thread::Program for Program {
                 // This may be a child process, whose captured output is discarded.
                 printing::to_stderr(format!("{now:7.3} {}: {line}\n", self.who));
             }
-            self.note(Event::Prints(line.to_owned()));
+            if has_room {
+                self.note(Event::Prints(line.to_owned()));
+            }
         }
+        has_room || is_shown
     }
 
     fn exits(&self, status: Option<i32>, at: &'static Location<'static>) {

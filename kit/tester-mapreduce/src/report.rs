@@ -459,6 +459,10 @@ impl<'a> ReportView<'a> {
     /// first. The list ends at the error, but it also has the lines that the failing process prints
     /// directly afterwards, such as "no such file".
     fn last_prints(&self, is_wanted: impl Fn(Actor) -> bool) -> Vec<(usize, &'a str)> {
+        // The run then has the last lines, and libtest shows them.
+        if !self.tasks.journal.has_all_prints() {
+            return Vec::new();
+        }
         let last_actor = self.steps.last().map(|step| step.who);
         let mut prints = Vec::new();
         for (index, step) in self.tasks.steps.iter().enumerate() {

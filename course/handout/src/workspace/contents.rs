@@ -429,7 +429,7 @@ fn strip_harness_tests(text: &str) -> String {
         } else if line.trim() == HARNESS_TEST_ATTR {
             kept.truncate(kept.rfind("#[test]").expect("the attribute belongs to a test"));
             kept.push_str(DEAD_CODE_ATTR);
-        } else if line.starts_with("tester::parts![") {
+        } else if line.starts_with("tester::unstable::parts![") {
             let mut rest = Some(line);
             while rest.is_some_and(|line| !line.ends_with(";\n")) {
                 rest = lines.next();
@@ -452,7 +452,7 @@ mod a;
 #[cfg(feature = \"fixtures\")]
 mod broken;
 mod b;
-tester::parts![
+tester::unstable::parts![
     (\"2A\", 3),
 ];
 mod c;

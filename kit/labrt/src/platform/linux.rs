@@ -25,12 +25,20 @@ impl OsThread {
         Duration::from_nanos(self.read_proc_number("schedstat").unwrap_or(0))
     }
 
+    pub(crate) fn system_time(self) -> Duration {
+        // The unit is 10 ms on all common processors.
+        Duration::from_millis(10) * self.read_stat_field(12).unwrap_or(0)
+    }
+
     /// Returns whether the thread waits in the kernel, or `None` if it has ended.
     pub(crate) fn is_waiting(self) -> Option<bool> {
-        // The state follows the thread's name. The name is in parentheses and may itself
-        // contain parentheses, so search for the last one.
-        let state = self.read_proc_file("stat")?.rsplit(')').next()?.trim_start().chars().next()?;
-        Some(matches!(state, 'S' | 'D'))
+        Some(matches!(self.read_stat_field(0)?, 'S' | 'D'))
+    }
+
+    /// Reads a field that follows the thread's name. The name is in parentheses and may itself
+    /// contain parentheses, so this searches for the last one.
+    fn read_stat_field<T: std::str::FromStr>(self, index: usize) -> Option<T> {
+        self.read_proc_file("stat")?.rsplit(')').next()?.split_whitespace().nth(index)?.parse().ok()
     }
 
     /// Whether the thread is in a system call that only sleeps.

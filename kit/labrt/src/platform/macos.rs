@@ -18,6 +18,10 @@ use mach2::{task::task_threads, thread_act::thread_get_state, traps::mach_task_s
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OsThread(pub(crate) u32);
 
+fn duration(time: libc::time_value_t) -> Duration {
+    Duration::new(time.seconds as u64, time.microseconds as u32 * 1000)
+}
+
 impl OsThread {
     pub(crate) fn current() -> Self {
         // SAFETY: the calls only return ids of the caller.
@@ -40,11 +44,12 @@ impl OsThread {
     }
 
     pub(crate) fn cpu_time(self) -> Duration {
-        let duration = |time: libc::time_value_t| {
-            Duration::new(time.seconds as u64, time.microseconds as u32 * 1000)
-        };
         let used = self.info().map(|info| duration(info.user_time) + duration(info.system_time));
         used.unwrap_or_default()
+    }
+
+    pub(crate) fn system_time(self) -> Duration {
+        self.info().map(|info| duration(info.system_time)).unwrap_or_default()
     }
 
     /// Returns whether the thread waits in the kernel, or `None` if it has ended.

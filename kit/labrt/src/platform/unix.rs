@@ -14,7 +14,7 @@ const SIGNAL_STACK_SIZE: usize = 96 * 1024;
 /// The argument of [`on_fault`], and the handlers of [`FAULT_SIGNALS`] that it has replaced.
 static HANDLERS: OnceLock<Handlers> = OnceLock::new();
 
-type Handlers = (fn(usize), [libc::sigaction; 2]);
+type Handlers = (fn(usize, bool), [libc::sigaction; 2]);
 
 pub(crate) fn thread_cpu() -> Duration {
     cpu_clock(libc::CLOCK_THREAD_CPUTIME_ID)
@@ -22,6 +22,17 @@ pub(crate) fn thread_cpu() -> Duration {
 
 pub(crate) fn process_cpu() -> Duration {
     cpu_clock(libc::CLOCK_PROCESS_CPUTIME_ID)
+}
+
+/// Returns the most bytes that the process has had in memory.
+pub(crate) fn peak_memory() -> u64 {
+    // SAFETY: zeros are a valid rusage, and the pointer points to our own.
+    let usage = unsafe {
+        let mut usage: libc::rusage = MaybeUninit::zeroed().assume_init();
+        libc::getrusage(libc::RUSAGE_SELF, &mut usage);
+        usage
+    };
+    usage.ru_maxrss as u64 * if cfg!(target_os = "macos") { 1 } else { 1024 }
 }
 
 fn cpu_clock(clock: libc::clockid_t) -> Duration {
@@ -39,13 +50,13 @@ pub(crate) fn guard_size() -> usize {
     usize::try_from(size).expect("the size of a page is positive")
 }
 
-/// Installs `handle`, which receives the address of each memory fault. If it returns, the fault has
-/// its usual effect. Later calls of this function do nothing.
-pub(crate) fn on_fault(handle: fn(usize)) {
-    extern "C" fn handler(signal: libc::c_int, info: &libc::siginfo_t, _: *mut libc::c_void) {
+/// Installs `handle`, which receives the address of each memory fault, and whether it may allocate.
+/// If it returns, the fault has its usual effect. Later calls of this function do nothing.
+pub(crate) fn on_fault(handle: fn(usize, bool)) {
+    extern "C" fn handler(signal: libc::c_int, info: &libc::siginfo_t, context: &libc::ucontext_t) {
         let Some((handle, previous)) = HANDLERS.get() else { return };
         // SAFETY: these signals have an address.
-        handle(unsafe { info.si_addr() }.addr());
+        handle(unsafe { info.si_addr() }.addr(), super::os::is_in_executable(context));
         // The fault happens again after the return, and the previous handler gets it.
         let previous = &previous[usize::from(signal == FAULT_SIGNALS[1])];
         // SAFETY: this was the handler of the signal before.

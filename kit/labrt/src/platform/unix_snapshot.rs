@@ -1,11 +1,12 @@
 //! Captures another thread's backtrace and state on Unix, by running a signal handler on it.
 
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
 use super::{OsThread, Snapshot, os, unix};
+use crate::overflow::report::LineBuffer;
 use crate::real::activity::Activity;
 use crate::{backtrace, sim};
 
@@ -13,6 +14,13 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of signals sent to catch a computing thread outside libc.
 const MAX_SIGNAL_ATTEMPTS: usize = 500;
+
+/// A pause is almost as long as the period in which it repeats, so the thread still runs a little.
+const PAUSE: Duration = Duration::from_millis(48);
+const PAUSE_PERIOD: Duration = Duration::from_millis(50);
+
+/// The thread that should answer. Any other thread pauses when it gets the signal.
+static ASKED_THREAD: AtomicU32 = AtomicU32::new(0);
 
 /// Held by the thread that waits for an answer.
 static REQUEST_LOCK: Mutex<()> = Mutex::new(());
@@ -24,14 +32,36 @@ static SKIP_IF_IN_LIBC: AtomicBool = AtomicBool::new(false);
 /// Whether the signalled thread has answered.
 static HAS_REPLIED: AtomicBool = AtomicBool::new(false);
 
+/// The simulated thread that was running when the handler rejected a request.
+static LABEL_IN_LIBC: Mutex<LineBuffer> = Mutex::new(LineBuffer::EMPTY);
+
 /// The answer, unless the handler has rejected the request.
 static SNAPSHOT_REPLY: Mutex<Option<Snapshot>> = Mutex::new(None);
 
-/// Takes a snapshot of a thread. `is_computing` is false if the thread is blocked in the kernel.
-pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
+fn send_signal(thread: OsThread) {
     // SAFETY: the handler has the signature that `set_handler` requires. It runs on the
     // thread's own stack, because a backtrace needs more space than the signal stack has.
     unsafe { unix::set_handler(libc::SIGUSR2, handle_signal as *const (), 0) };
+    thread.signal(libc::SIGUSR2);
+}
+
+/// Pauses these threads, and returns shortly after they have gone on.
+pub(crate) fn pause(threads: &[OsThread]) {
+    threads.iter().copied().for_each(send_signal);
+    std::thread::sleep(PAUSE_PERIOD);
+}
+
+/// Takes a snapshot of a computing thread. Inside libc, it has only the simulated thread's name.
+pub(crate) fn sample(thread: OsThread) -> Snapshot {
+    *LABEL_IN_LIBC.lock() = LineBuffer::EMPTY;
+    request_snapshot(thread, true).unwrap_or_else(|| Snapshot {
+        thread: LABEL_IN_LIBC.lock().text().to_owned(),
+        ..Snapshot::default()
+    })
+}
+
+/// Takes a snapshot of a thread. `is_computing` is false if the thread is blocked in the kernel.
+pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
     let attempts = if is_computing { MAX_SIGNAL_ATTEMPTS } else { 0 };
     let answer = (0..attempts).find_map(|_| request_snapshot(thread, true));
     // A thread that never leaves the C library is not in a short call such as `malloc`.
@@ -44,7 +74,8 @@ fn request_snapshot(thread: OsThread, skip_if_in_libc: bool) -> Option<Snapshot>
     *SNAPSHOT_REPLY.lock() = None;
     SKIP_IF_IN_LIBC.store(skip_if_in_libc, Relaxed);
     HAS_REPLIED.store(false, Relaxed);
-    thread.signal(libc::SIGUSR2);
+    ASKED_THREAD.store(thread.0, Relaxed);
+    send_signal(thread);
     let start = Instant::now();
     let exists = || thread.is_waiting().is_some();
     while !HAS_REPLIED.load(Relaxed) && start.elapsed() < REPLY_TIMEOUT && exists() {
@@ -55,7 +86,11 @@ fn request_snapshot(thread: OsThread, skip_if_in_libc: bool) -> Option<Snapshot>
 
 /// The signal handler, which runs on the signalled thread.
 extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &libc::ucontext_t) {
+    if ASKED_THREAD.compare_exchange(OsThread::current().0, 0, Relaxed, Relaxed).is_err() {
+        return std::thread::sleep(PAUSE);
+    }
     if SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
+        sim::current().and_then(|sim| sim.write_current_label(&mut LABEL_IN_LIBC.lock()));
         return HAS_REPLIED.store(true, Relaxed);
     }
     let mut snapshot = Snapshot { frames: backtrace::capture_unfiltered(), ..Snapshot::default() };

@@ -7,19 +7,21 @@ use windows_sys::Win32::Foundation::{EXCEPTION_STACK_OVERFLOW, FILETIME, HANDLE}
 use windows_sys::Win32::System::Diagnostics::Debug::{
     AddVectoredExceptionHandler, EXCEPTION_CONTINUE_SEARCH, EXCEPTION_POINTERS,
 };
+use windows_sys::Win32::System::ProcessStatus::{K32GetProcessMemoryInfo, PROCESS_MEMORY_COUNTERS};
 use windows_sys::Win32::System::Threading::{
     GetCurrentProcess, GetCurrentThread, GetProcessTimes, GetThreadTimes, SetThreadDescription,
 };
 
 /// The argument of [`on_fault`].
-static HANDLE_FAULT: OnceLock<fn(usize)> = OnceLock::new();
+static HANDLE_FAULT: OnceLock<fn(usize, bool)> = OnceLock::new();
 
 pub(crate) fn thread_cpu() -> Duration {
     // SAFETY: the call only returns a constant.
-    cpu_of_thread(unsafe { GetCurrentThread() })
+    times_of_thread(unsafe { GetCurrentThread() }).into_iter().sum()
 }
 
-pub(super) fn cpu_of_thread(thread: HANDLE) -> Duration {
+/// Returns the CPU time of a thread in the kernel, and outside it.
+pub(super) fn times_of_thread(thread: HANDLE) -> [Duration; 2] {
     // SAFETY: the pointers are valid. For a wrong handle, the call only returns an error.
     cpu_time(|[start, end, kernel, user]| unsafe {
         GetThreadTimes(thread, start, end, kernel, user)
@@ -31,15 +33,25 @@ pub(crate) fn process_cpu() -> Duration {
     cpu_time(|[start, end, kernel, user]| unsafe {
         GetProcessTimes(GetCurrentProcess(), start, end, kernel, user)
     })
+    .into_iter()
+    .sum()
+}
+
+pub(crate) fn peak_memory() -> u64 {
+    let mut counters = PROCESS_MEMORY_COUNTERS::default();
+    let size = size_of_val(&counters) as u32;
+    // SAFETY: the buffer has this size.
+    unsafe { K32GetProcessMemoryInfo(GetCurrentProcess(), &mut counters, size) };
+    counters.PeakWorkingSetSize as u64
 }
 
 /// Windows counts in units of 100 ns, and updates the counts 64 times per second.
-fn cpu_time(read: impl FnOnce([&mut FILETIME; 4]) -> i32) -> Duration {
+fn cpu_time(read: impl FnOnce([&mut FILETIME; 4]) -> i32) -> [Duration; 2] {
     let mut times = [FILETIME::default(); 4];
     read(times.each_mut());
     let units =
         |time: FILETIME| u64::from(time.dwHighDateTime) << 32 | u64::from(time.dwLowDateTime);
-    Duration::from_nanos(100 * (units(times[2]) + units(times[3])))
+    [times[2], times[3]].map(|time| Duration::from_nanos(100 * units(time)))
 }
 
 /// Returns the size of the guard region at the bottom of a stack: some guard pages, plus the space
@@ -50,15 +62,16 @@ pub(crate) fn guard_size() -> usize {
 
 /// Installs `handle`, which receives the address of each stack overflow. If it returns, the
 /// overflow has its usual effect. Later calls of this function do nothing.
-pub(crate) fn on_fault(handle: fn(usize)) {
+pub(crate) fn on_fault(handle: fn(usize, bool)) {
     unsafe extern "system" fn handler(pointers: *mut EXCEPTION_POINTERS) -> i32 {
         // SAFETY: the system passes a valid record.
         let record = unsafe { &*(*pointers).ExceptionRecord };
         if record.ExceptionCode == EXCEPTION_STACK_OVERFLOW
             && let Some(handle) = HANDLE_FAULT.get()
         {
-            // The handler runs on the stack that has overflowed, just below the fault.
-            handle((&raw const record).addr());
+            // The handler runs on the stack that has overflowed, just below the fault. There is no
+            // room for a backtrace.
+            handle((&raw const record).addr(), false);
         }
         EXCEPTION_CONTINUE_SEARCH
     }

@@ -92,7 +92,15 @@ impl OsThread {
     }
 
     pub(crate) fn cpu_time(self) -> Duration {
-        self.open().map(|thread| windows::cpu_of_thread(thread.as_raw_handle())).unwrap_or_default()
+        self.times().into_iter().sum()
+    }
+
+    pub(crate) fn system_time(self) -> Duration {
+        self.times()[0]
+    }
+
+    fn times(self) -> [Duration; 2] {
+        self.open().map(|it| windows::times_of_thread(it.as_raw_handle())).unwrap_or_default()
     }
 
     /// Returns whether the thread is in a system call, or `None` if it has exited.
@@ -144,9 +152,18 @@ impl OsThread {
     }
 }
 
+/// Only waits. Without signals, the threads go on at full speed.
+pub(crate) fn pause(_threads: &[OsThread]) {
+    std::thread::sleep(Duration::from_millis(50));
+}
+
+pub(crate) fn sample(thread: OsThread) -> Snapshot {
+    snapshot(thread, true)
+}
+
 /// Takes a snapshot of a thread. Its [`Activity`] is thread-local, so only the id is filled in.
 pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
-    let (mut calls, mut label) = (Vec::with_capacity(MAX_FRAMES), LineBuffer::default());
+    let (mut calls, mut label) = (Vec::with_capacity(MAX_FRAMES), LineBuffer::EMPTY);
     // The lock keeps the thread from ending.
     let simulations = SIMULATIONS.lock();
     let simulated = thread.while_suspended(|registers| {

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use super::scheduler::NextThread;
 use super::thread_table::Slot;
-use super::{CallSite, Job, Sim, set_current_sim};
+use super::{Job, Sim, set_current_sim};
 use crate::cause::Cause;
 use crate::config;
 use crate::failure::payload_text;
@@ -95,10 +95,10 @@ impl ThreadEngine {
     }
 
     /// If the address is in the guard page below the stack of the running
-    /// thread, returns the thread's number and spawn site. The OS-thread engine
+    /// thread, returns the thread's number. The OS-thread engine
     /// always returns `None`, because it does not allocate the stacks. Takes no
     /// lock and borrows nothing, because a signal handler calls this.
-    pub(crate) fn detect_overflow(&self, address: usize) -> Option<(u32, CallSite)> {
+    pub(crate) fn detect_overflow(&self, address: usize) -> Option<u32> {
         match self {
             ThreadEngine::Coro(engine) => engine.detect_overflow(address),
             ThreadEngine::Os(_) => None,

@@ -13,6 +13,16 @@ impl Sim {
         self.scheduler.borrow_mut().record(Origin::Event, kind, numbers, site);
     }
 
+    /// See [`steps::turns_of`](crate::steps::turns_of) and [`steps::turns`](crate::steps::turns).
+    pub(crate) fn turns(&self, server: Option<usize>) -> u64 {
+        let mut scheduler = self.scheduler.borrow_mut();
+        let Some(server) = server else { return scheduler.other_turns };
+        if scheduler.server_turns.len() <= server {
+            scheduler.server_turns.resize(server + 1, 0);
+        }
+        scheduler.server_turns[server]
+    }
+
     /// Whether the run has a recorder.
     pub(crate) fn is_recorded(&self) -> bool {
         self.scheduler.borrow().is_recorded()

@@ -57,14 +57,14 @@ impl Sim {
     /// guard page of its stack. Does not allocate, because a signal handler
     /// calls this.
     pub(crate) fn detect_overflow(&self, address: usize) -> Option<Overflow> {
-        let (serial, site) = self.engine.detect_overflow(address)?;
-        let mut thread = LineBuffer::default();
+        let serial = self.engine.detect_overflow(address)?;
+        let mut thread = LineBuffer::EMPTY;
         // If the scheduler is borrowed, the name is unavailable, so write only the number.
         if self.write_current_label(&mut thread).is_none() {
             let _ = write!(thread, "#{serial}");
         }
         let time = Duration::from_nanos(self.try_now().unwrap_or(0));
-        Some(Overflow { thread, spawned_at: site, time })
+        Some(Overflow { thread, time })
     }
 
     /// Writes the label of the current thread without allocating, and returns where the

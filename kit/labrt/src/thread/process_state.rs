@@ -15,8 +15,8 @@ pub trait Program: Any + Send + Sync {
     /// Returns the result of `std::process::id`.
     fn id(&self) -> u32;
 
-    /// Receives text that the process prints.
-    fn prints(&self, text: &str);
+    /// Receives text that the process prints. Returns false to leave it to the run.
+    fn prints(&self, text: &str) -> bool;
 
     /// Called on `std::process::exit`, or on `abort` if there is no status.
     fn exits(&self, status: Option<i32>, at: &'static Location<'static>);

@@ -1,12 +1,13 @@
 //! A progress counter that lets the watchdog thread detect a stuck simulation.
 
+use std::backtrace::Backtrace;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicU32, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 
-use crate::config::Config;
+use crate::config::{Clock, Config};
 use crate::observer::OnStuck;
 use crate::overflow::report::Overflow;
 use crate::platform::OsThread;
@@ -25,11 +26,16 @@ pub(crate) struct Heartbeat {
     /// After this time without a beat, the simulation counts as stuck. The time
     /// is CPU time for a computing thread, and real time for a sleeping thread.
     pub(super) stuck_after: Duration,
+    pub(super) memory_limit: u64,
+    /// A run in real time has no beats, so the watchdog checks only its memory.
+    pub(super) is_simulated: bool,
     /// Whether the run was reported before; if so, the watchdog prints nothing.
     pub(super) replay: bool,
     has_observer: bool,
     /// The stack overflow that the simulation has reported, if there was one.
     pub(super) overflow: OnceLock<Overflow>,
+    /// The calls that led to it. `None` if they cannot be captured.
+    pub(crate) overflow_calls: OnceLock<Option<Backtrace>>,
     /// The observer's callback, which is called once.
     pub(super) on_stuck: Mutex<Option<OnStuck>>,
 }
@@ -51,9 +57,12 @@ impl Heartbeat {
             seed: config.seed,
             replay_vars: config.replay_vars(),
             stuck_after: config.watchdog,
+            memory_limit: config.memory,
+            is_simulated: config.clock == Clock::Virtual,
             replay,
             has_observer: on_stuck.is_some(),
             overflow: OnceLock::new(),
+            overflow_calls: OnceLock::new(),
             on_stuck: Mutex::new(on_stuck),
         }
     }

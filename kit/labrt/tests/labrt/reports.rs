@@ -332,7 +332,7 @@ fn assert_overflows(name: &str, body: fn()) {
         output.assert_aborted_with(&["stack overflow in simulated thread ", "seed 0x9"]);
         // The report does not name the thread if the overflow happened inside
         // the scheduler.
-        output.assert_stderr_contains(&["#1 spawned at kit/labrt/tests/labrt/reports.rs:"]);
+        output.assert_stderr_contains(&["#1: look for endless recursion"]);
     }
 }
 

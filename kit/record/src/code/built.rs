@@ -17,8 +17,11 @@ use super::{dir_entries, hash_of, modified_time, sources};
 /// The source changes that a binary does not include.
 #[derive(Debug, Default, PartialEq)]
 pub struct Changes {
-    /// Changed files that Cargo missed. They have now been touched, so the next build sees them.
+    /// The files whose change Cargo may have missed. They have now been touched, so the next build
+    /// sees them.
     pub missed: Vec<PathBuf>,
+    /// One of these whose contents are known to differ from what was built.
+    pub stale: Option<PathBuf>,
     /// Whether a source was saved during or after the build.
     pub is_edited: bool,
 }
@@ -85,6 +88,7 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     let mut changes = Changes::default();
     // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
+    let mut fresh_in_newer_build = BTreeSet::new();
     for dep_info in &dep_infos {
         let (Some(read), Ok(text)) = (modified_time(dep_info), fs::read_to_string(dep_info)) else {
             continue;
@@ -92,30 +96,35 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
         let names = text.lines().filter(|line| !line.starts_with('#'));
         let names = names.filter_map(|line| line.strip_suffix(':'));
         let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
-        let changed = changed_since(dep_info, read, &sources);
+        let (changed, is_certain) = changed_since(dep_info, read, &sources);
         if sources.iter().any(|source| modified_time(source).is_none_or(|time| time > read)) {
             // A list begins with the crate's root. An older build may list a file that is gone.
             let is_superseded = *dep_info != own && in_newer_build.contains(&sources[0]);
             let has_edit = changed.iter().any(|source| !in_newer_build.contains(source));
             changes.is_edited |= has_edit && !is_superseded;
         } else {
-            for source in changed {
+            for source in &changed {
+                if is_certain && (*dep_info == own || !fresh_in_newer_build.contains(source)) {
+                    changes.stale = Some(source.clone());
+                }
                 // The clock of the file system may be ahead of ours.
                 let time = SystemTime::now().max(read + Duration::from_millis(1));
-                let file = File::options().append(true).open(&source);
-                let _ = file.or_else(|_| File::open(&source)).and_then(|it| it.set_modified(time));
-                changes.missed.push(source);
+                let file = File::options().append(true).open(source);
+                let _ = file.or_else(|_| File::open(source)).and_then(|it| it.set_modified(time));
+                changes.missed.push(source.clone());
             }
         }
+        fresh_in_newer_build.extend(sources.iter().filter(|it| !changed.contains(it)).cloned());
         in_newer_build.extend(sources);
     }
     changes
 }
 
-/// Returns the sources that may have changed since the compiler read them.
-fn changed_since(dep_info: &Path, read: SystemTime, sources: &[PathBuf]) -> Vec<PathBuf> {
-    let hashes =
-        Vec::from_iter(sources.iter().map(|it| hash_of(&fs::read(it).unwrap_or_default())));
+/// Returns the sources that may have changed since the compiler read them, and whether that is
+/// certain. Before the first check has stored their hashes, a `chmod` looks like a change.
+fn changed_since(dep_info: &Path, read: SystemTime, sources: &[PathBuf]) -> (Vec<PathBuf>, bool) {
+    let texts = Vec::from_iter(sources.iter().map(|source| fs::read(source).ok()));
+    let hashes = Vec::from_iter(texts.iter().map(|it| hash_of(it.as_deref().unwrap_or_default())));
     let hash_file = dep_info.with_extension("hashes");
     let stored = serde_json::from_slice(&fs::read(&hash_file).unwrap_or_default()).ok();
     let stored: Option<(SystemTime, Vec<u64>)> = stored.filter(|(time, _)| *time == read);
@@ -133,7 +142,7 @@ fn changed_since(dep_info: &Path, read: SystemTime, sources: &[PathBuf]) -> Vec<
     if stored.is_none() && changed.is_empty() {
         let _ = fs::write(hash_file, serde_json::to_vec(&(read, hashes)).unwrap_or_default());
     }
-    changed
+    (changed, stored.is_some() && texts.iter().all(Option::is_some))
 }
 
 /// Returns when a file was written or moved. No program can set this time.
@@ -239,6 +248,19 @@ mod tests {
     }
 
     #[test]
+    fn an_older_build_with_other_features_makes_no_binary_stale() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let check = || check(&root.join("kv-1"), root, &[root.join("raft")]);
+        for (text, seconds) in [("first", 20), ("restored", 30)] {
+            write(&root.join("lib.rs"), text, 10);
+            write(&root.join(format!("raft-{seconds}.d")), "lib.rs:\n", seconds);
+            write(&root.join(format!("libraft-{seconds}.rlib")), "", seconds);
+            assert_eq!(check().stale, None, "{text}");
+        }
+    }
+
+    #[test]
     fn edits_and_restored_files_are_noticed() {
         for (test_dir, lab_dir) in [("deps", "deps"), ("build/kv/4/out", "build/my-raft/3/out")] {
             let folder = tempfile::tempdir().unwrap();
@@ -258,13 +280,15 @@ mod tests {
             assert_eq!(check(), Changes::default(), "only the time is new");
             write(&source, "second", 25);
             write(&outputs.join("my_raft-2.d"), "my\\ lib.rs:\n", 26);
-            assert_eq!(check(), Changes { missed: Vec::new(), is_edited: true });
+            assert_eq!(check(), Changes { is_edited: true, ..Changes::default() });
             for has_hashes in [true, false].into_iter().filter(|it| *it || cfg!(unix)) {
                 if !has_hashes {
                     build(30);
                 }
                 write(&source, "backup", 5);
-                assert_eq!(check().missed, std::slice::from_ref(&source));
+                let Changes { missed, stale, .. } = check();
+                assert_eq!(missed, std::slice::from_ref(&source));
+                assert_eq!(stale, has_hashes.then(|| source.clone()));
                 assert!(modified_time(&source) > modified_time(&outputs.join("my_raft-1.d")));
             }
             write(&source, "from the future", 1 << 33);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use labrt::output::Printer;
 use labrt::{Cause, Clock, Failure};
 use record::story::Story;
 use record::{FailureKind, Finding};
@@ -10,13 +11,16 @@ use story::{Steps, TraceSummary};
 use crate::driver::programs;
 use crate::driver::single_run::Test;
 use crate::driver::suite;
+use crate::program::invocation::invocation;
 use crate::report::outcome::{Counts, Details, Explanation, FailedRun, Outcome, PassedRun, Run};
 use crate::report::{first_mistakes, logging, script_file, warnings};
 use tester_core::run::context::Context;
 use tester_core::run::context::report_input::{Remarks, TestTraits};
 use tester_core::run::custom_report::CustomReport;
+use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
 use tester_core::run::overrides::EarlyEnd;
+use tester_core::run::printed::PrintBuffer;
 use tester_core::run::sampler::StateForm;
 use tester_core::run::{console, findings, handbook, post_run};
 use tester_core::{count_faults, injection_lines};
@@ -28,9 +32,17 @@ pub(super) struct Collector {
     pub(super) options: RunOptions,
     pub(super) context: Context,
     pub(super) is_replay: bool,
+    pub(super) printed: Arc<Shared<PrintBuffer>>,
 }
 
 impl Collector {
+    /// Returns the receiver of the run's printed lines, unless these must appear at once.
+    pub(super) fn printer(&self) -> Option<Printer> {
+        let buffer = Arc::clone(&self.printed);
+        let printer: Printer = Arc::new(move |site, text| buffer.with(|it| it.add(site, text)));
+        (!self.is_replay && !invocation().is_uncaptured).then_some(printer)
+    }
+
     /// Runs the post-run checks, and returns the outcome of the run.
     pub(super) fn collect(&self, mut ended: labrt::Run<()>, cause: &Cause) -> Outcome {
         programs::restore_dirs();
@@ -199,6 +211,7 @@ impl Collector {
             warnings: context.state().warnings.get(),
             log_side_effect: context.state().log_side_effect(),
             log: logging::take_lines(),
+            printed: self.printed.with(PrintBuffer::take),
         }
     }
 }

@@ -33,6 +33,19 @@ const MAX_WAIT: Duration = Duration::from_secs(15);
 /// The timer counts its sleeps, so the time of a suspended process does not count.
 const TICK: Duration = Duration::from_millis(100);
 
+/// The options that only select tests or change their lines. With others, such as `--show-output`,
+/// libtest has more to say after the last test.
+const HARMLESS_OPTIONS: [&str; 8] = [
+    "-q",
+    "--color",
+    "--exact",
+    "--ignored",
+    "--include-ignored",
+    "--quiet",
+    "--skip",
+    "--test-threads",
+];
+
 /// Tests share this lock while they print. The timer takes it, and keeps it until the exit.
 static STOP_LOCK: RunLock = RunLock::new();
 
@@ -46,7 +59,7 @@ pub(super) fn is_enabled() -> bool {
 }
 
 fn is_interactive(invocation: &Invocation) -> bool {
-    invocation.is_watched && !invocation.is_uncaptured && invocation.has_only(&[])
+    invocation.is_watched && !invocation.is_uncaptured && invocation.has_only(&HARMLESS_OPTIONS)
 }
 
 /// Returns whether no variable asks for more runs, longer runs or more details.
@@ -133,6 +146,7 @@ fn stop(unfinished: &[TestName]) {
     // With one test thread, libtest is in the middle of a line.
     console::print("\n");
     late_replays::run();
+    console::print_raw(&suite::with(|suite| suite.captured_output()));
     early_exit::set_reports(suite::with(|suite| suite.failures.stop(unfinished, &note)));
     early_exit::print_final_output();
     leftovers::remove_all();
@@ -152,8 +166,7 @@ fn format_note(unfinished: &[TestName], failed_part: Option<char>) -> String {
         let package = &test.package;
         note += &format!("part {part} has no verdict yet: cargo test -p {package} {part}\n");
     }
-    // libtest prints what it has captured only after its last test.
-    note + "the lines of println! are left out; a failed test's command shows them\n"
+    note
 }
 
 #[cfg(test)]

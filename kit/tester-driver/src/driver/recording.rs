@@ -48,6 +48,12 @@ pub(crate) fn write_bundle(test: &Test, first: &Outcome, has_ended: bool) {
         Clock::Virtual if RunOptions::edits().is_summary_only => {
             finish_bundle(&draft, &first, &first, None)
         }
+        Clock::Virtual if labrt::is_out_of_memory() => finish_bundle(
+            &draft,
+            &first,
+            &first,
+            Some("the run fills the memory, so it is not replayed"),
+        ),
         Clock::Virtual => record_replay(draft, test, &first, None),
         Clock::Real => {
             draft.write(LOG, logging::take_tail())?;

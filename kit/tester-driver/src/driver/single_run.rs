@@ -15,7 +15,7 @@ use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::outcome::{FailedRun, Outcome, ScenarioFile};
 use crate::report::server_states::{self, Window};
-use crate::report::{logging, memory, past_runs};
+use crate::report::{json_lines, logging, memory, past_runs};
 use tester_core::run::context::{Context, OnLeak, RunState};
 use tester_core::run::options::RunOptions;
 use tester_core::run::output::TestLines;
@@ -134,7 +134,13 @@ pub(crate) fn run_once(test: &Test, options: &RunOptions, setup: RunSetup) -> Ou
     let RunSetup { lines, replay, on_stuck } = setup;
     let is_replay = replay.is_some();
     let context = new_context(&test.name, lines, is_replay);
-    let collector = Collector { test: test.clone(), options: options.clone(), context, is_replay };
+    let collector = Collector {
+        test: test.clone(),
+        options: options.clone(),
+        context,
+        is_replay,
+        printed: Arc::default(),
+    };
     let body = simulated_body(test, options.config.seed, &collector.context);
     logging::start(options);
     if test.uses_real_files() {
@@ -165,13 +171,19 @@ fn new_context(name: &TestName, lines: Arc<TestLines>, is_replay: bool) -> Conte
     context
 }
 
+/// The grader has a limit of its own, which the instructor chooses.
+fn memory_limit(options: &RunOptions) -> u64 {
+    if json_lines::is_graded() { u64::MAX } else { options.config.memory }
+}
+
 fn run_in_real_time(collector: &Collector, body: impl FnOnce() + Send + 'static) -> Outcome {
     let options = &collector.options;
     let context = collector.context.clone();
     // Capture the bundle's backtraces now, because a real-time run cannot be replayed.
     let backtrace = options.config.backtrace || options.bundle.is_some();
-    let config = Config { backtrace, ..options.config.clone() };
-    let (mut ended, cause) = watchdog::run(move || context.progress().limit(), &config, body);
+    let config = Config { backtrace, memory: memory_limit(options), ..options.config.clone() };
+    let limit = move || context.progress().limit();
+    let (mut ended, cause) = watchdog::run(limit, &config, collector.printer(), body);
     // A stop kills the processes of a test, which is no failure of theirs.
     drop(early_stop::delay_stop());
     processes::attribute_failure(&mut ended, &cause);
@@ -187,7 +199,7 @@ fn simulate(
     replay: Option<Replay>,
     on_stuck: Option<StuckReporter>,
 ) -> Outcome {
-    let Collector { test, options, context, is_replay } = collector;
+    let Collector { test, options, context, is_replay, .. } = collector;
     let on_stuck = on_stuck.map(|report| -> labrt::OnStuck {
         let collector = collector.clone();
         let stuck = Cause::Own(Arc::new(Finding::new(FailureKind::Stuck)));
@@ -212,8 +224,9 @@ fn simulate(
     let limit = if test.uses_real_files() { programs::time_limit(chosen) } else { chosen };
     let limit = limit.min(stop.unwrap_or(Duration::MAX));
     let seed = test.simulation_seed(options.config.seed);
-    let config = Config { limit, seed, ..options.config.clone() };
-    let observer = Observer { recorder, on_stuck, replay: *is_replay };
+    let config = Config { limit, seed, memory: memory_limit(options), ..options.config.clone() };
+    let observer =
+        Observer { recorder, printer: collector.printer(), on_stuck, replay: *is_replay };
     let (ended, cause) = labrt::run_with_cause(&config, observer, body);
     collector.collect(ended, &cause)
 }

@@ -12,6 +12,10 @@ use crate::report::outcome::FailedRun;
 use crate::report::warnings::Warnings;
 use tester_core::run::locks::{Once, Shared};
 
+/// The name of each thread that has panicked, and what it has printed. The panic hook writes this,
+/// so it must not need the lock of the suite.
+pub(super) static PANICS: Shared<Vec<(String, String)>> = Shared::new(Vec::new());
+
 /// The state that the tests share. libtest does not expose its own.
 #[derive(Default)]
 pub(super) struct Suite {
@@ -80,6 +84,23 @@ impl Suite {
             None => test.path > self.last_started,
         });
         tests
+    }
+
+    /// Returns what libtest would show of the plain tests that have panicked, and of the tests that
+    /// get a report. It does that only after its last test, so an earlier end must print this.
+    pub(super) fn captured_output(&self) -> String {
+        let mut sections = PANICS.get();
+        sections.retain(|(thread, _)| {
+            self.selected().iter().any(|test| test.path == *thread) && !self.failures.has(thread)
+        });
+        for failed in self.failures.reported().into_iter().rev() {
+            sections.push((failed.run.test.path.clone(), failed.run.printed.text.clone()));
+        }
+        let mut output = String::new();
+        for (test, text) in sections.iter().filter(|(_, text)| !text.is_empty()) {
+            output += &format!("---- {test} stdout ----\n{}\n\n", text.trim_end());
+        }
+        output
     }
 }
 

@@ -16,6 +16,7 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use labrt::output::Printer;
 use labrt::time::Duration;
 use labrt::{Cause, Config, Failure, Observer, Run};
 use real_crossbeam_channel::{RecvTimeoutError, unbounded};
@@ -29,21 +30,23 @@ const GRACE_PERIOD: Duration = Duration::from_secs(30);
 pub(crate) fn run(
     limit: impl Fn() -> Duration,
     config: &Config,
+    printer: Option<Printer>,
     body: impl FnOnce() + Send + 'static,
 ) -> (Run<()>, Cause) {
-    run_within(|| limit() + GRACE_PERIOD, config, body)
+    run_within(|| limit() + GRACE_PERIOD, config, printer, body)
 }
 
 fn run_within(
     limit: impl Fn() -> Duration,
     config: &Config,
+    printer: Option<Printer>,
     body: impl FnOnce() + Send + 'static,
 ) -> (Run<()>, Cause) {
     let (done, wait) = unbounded::<()>();
     let config = config.clone();
     let runner = std::thread::spawn(move || {
         let _done = done;
-        labrt::run_with_cause(&config, Observer::default(), body)
+        labrt::run_with_cause(&config, Observer { printer, ..Observer::default() }, body)
     });
     let begin = Instant::now();
     while let Some(left) = limit().checked_sub(begin.elapsed()) {
@@ -78,7 +81,10 @@ mod tests {
 
     #[test]
     fn run_that_ends_returns_its_result() {
-        assert_eq!(run(|| Duration::from_secs(120), &real_time_config(), || ()).0.result, Ok(()));
+        assert_eq!(
+            run(|| Duration::from_secs(120), &real_time_config(), None, || ()).0.result,
+            Ok(())
+        );
     }
 
     #[test]
@@ -87,6 +93,7 @@ mod tests {
         let (run, _) = run_within(
             || Duration::from_millis(50),
             &real_time_config(),
+            None,
             move || {
                 let _ = hold.recv();
             },

@@ -146,6 +146,11 @@ impl Failures {
         self.final_reports(&lints.max_by_key(Vec::len).unwrap_or_default())
     }
 
+    /// Returns whether the test with this path has failed.
+    pub(crate) fn has(&self, path: &str) -> bool {
+        self.groups.iter().flat_map(|group| &group.tests).any(|test| test.path == path)
+    }
+
     /// Returns the run that has the report of each cause, in the order of the list.
     pub(crate) fn reported(&self) -> Vec<&FailedRun> {
         self.sorted().into_iter().map(|group| &group.first).collect()

@@ -176,6 +176,9 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
     if let Some(line) = &run.log_side_effect {
         screen.write_once(text, Style::Advice, &format!("note: {line}"));
     }
+    if let Some(line) = &run.printed.note {
+        text.push_indented(Style::Advice, &format!("note: {line}"));
+    }
     let has_steps = write_steps(text, failed);
     let shown_changes = explanation.summary.as_ref().and_then(|it| it.breach_changes.as_deref());
     write_view(text, failed, shown_changes);

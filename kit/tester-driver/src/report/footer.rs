@@ -83,6 +83,9 @@ pub(super) fn write_twin(text: &mut Layout, twin: Option<&FailedRun>) {
 fn write_tools(text: &mut Layout, failed: &FailedRun) {
     let options = &failed.run.options;
     let has_steps = failed.run.is_virtual() && failed.run.counts.totals.is_some();
+    // The watchdog has already tried, for example after a stack overflow in the allocator.
+    let lacks_calls =
+        failed.finding.kind == FailureKind::Stuck && failed.details.backtraces.is_empty();
     if let Some(command) = failed.web_command() {
         text.command(&command);
     } else if has_steps && failed.finding.kind != FailureKind::Stuck {
@@ -94,7 +97,7 @@ fn write_tools(text: &mut Layout, failed: &FailedRun) {
             (None, Some(_)) => return,
         };
         text.line(Style::Advice, &advice);
-    } else if !options.config.backtrace {
+    } else if !options.config.backtrace && !lacks_calls {
         text.line(Style::Advice, "add LAB_BACKTRACE=1 to see the calls of all threads");
     }
 }

@@ -20,6 +20,7 @@ use tester_core::rules::comparison::Compared;
 use tester_core::run::context::report_input::TestTraits;
 use tester_core::run::options::RunOptions;
 use tester_core::run::output::{Totals, Warning};
+use tester_core::run::printed::Printed;
 use tester_core::{CoverageMap, Trial, Verdict};
 
 /// How a run has ended. A child process sends this to its parent, without the skipped fields.
@@ -56,6 +57,7 @@ pub(crate) struct Run {
     pub(crate) warnings: Vec<Warning>,
     /// Debug lines that are not written yet.
     pub(crate) log: String,
+    pub(crate) printed: Printed,
     /// The warning about the first log statement that changed the run.
     pub(crate) log_side_effect: Option<String>,
     /// Files for the bundle: names and contents.

@@ -16,6 +16,7 @@ use record::batch::{self, Batch, OF_SEEDS, OF_TESTER};
 use record::code::{Code, Present, built};
 use record::warning::WarnedRuns;
 
+use crate::program::early_exit;
 use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::diagnosis;
@@ -66,12 +67,11 @@ struct Build {
     started_at: SystemTime,
 }
 
-/// Hashes the sources before the first run. Later, they may be newer than this binary.
+/// Hashes the sources before the first run. Later, they may be newer than this binary. Ends the
+/// process if Cargo has missed a change. The tools, which read `LAB_REPORT`, check this themselves.
 pub(crate) fn hash_sources() {
     if RunOptions::from_env().report.is_none() {
         real_lazy_static::initialize(&TIMESTAMPS);
-    }
-    if is_tracked(RunOptions::from_env()) {
         real_lazy_static::initialize(&SOURCE_HASHES);
     }
 }
@@ -181,12 +181,17 @@ impl Build {
     fn source_hashes(&self) -> Code {
         let code = Present::at(&self.workspace).code(&self.lab_dirs);
         let changes = built::check(&self.binary, &self.workspace, &self.lab_dirs);
-        // Until a build's first test has run, a permission change looks like a content change.
-        if let Some(file) = changes.missed.first() {
+        let name = |file: &Path| {
+            printing::escaped_name(file.strip_prefix(&self.workspace).unwrap_or(file)).to_string()
+        };
+        if let Some(file) = changes.stale.as_deref().map(name) {
+            console::print(format!("error: Cargo has missed a change of {file}: test again\n"));
+            early_exit::end_process(early_exit::FAILURE_STATUS);
+        }
+        if let Some(file) = changes.missed.first().map(|file| name(file)) {
             console::print_wrapped(format!(
-                "warning: Cargo may have missed a change of {}, which is older than the build. \
-                 These tests may run your earlier code, and do not count: run them again.\n",
-                printing::escaped_name(file.strip_prefix(&self.workspace).unwrap_or(file))
+                "warning: Cargo may have missed a change of {file}, which is older than the build. \
+                 These tests may run your earlier code, and do not count: run them again.\n"
             ));
         }
         if changes == built::Changes::default() { code } else { Code::default() }

@@ -4,6 +4,7 @@
 //! one waits until the case releases it.
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "stands in for Cargo")]
+#![allow(clippy::dbg_macro, clippy::print_stderr, clippy::print_stdout, reason = "and for a lab")]
 
 use std::fs::{self, File};
 use std::io::Read;
@@ -33,6 +34,8 @@ fn cpu_time() -> Duration {
 
 fn fail_if_asked(ctx: &Context, name: &str) {
     ctx.report().explain_in_replay();
+    labstd::println!("a line of {name}");
+    labstd::dbg!(name.len());
     if labrt::replaying() {
         printing::to_stderr(format!("replay of {name}\n"));
     } else if is_set("RUNS_LONG") {
@@ -59,6 +62,12 @@ fn wait_for_release() {
 
 mod lab {
     use super::*;
+
+    #[test]
+    fn a_a_plain_test() {
+        labstd::eprintln!("my line");
+        assert!(!is_set("OWN_TEST_FAILS"), "my message");
+    }
 
     #[test]
     fn a_crowded_2B() {
@@ -185,25 +194,31 @@ fn only_a_students_failed_suite_at_a_terminal_stops_early() {
         assert_eq!(unsafe { libc::ptrace(libc::PTRACE_SEIZE, debugged, 0_usize, 0_usize) }, 0);
         let _ = debugged;
         // These two fail last, so by their end the other suites would have stopped too.
-        let lab = Suite::start("lab", |command, _| _ = command.env("RUNS_LONG", "1"));
-        let job = Suite::start("job", |_, _| {});
+        let lab = Suite::start("lab", |command, _| {
+            command.env("RUNS_LONG", "1").env("OWN_TEST_FAILS", "1");
+            command.args(["--skip", "none", "--color=never"]);
+        });
+        let job = Suite::start("job", |command, _| _ = command.args(["-q", "--test-threads=1"]));
         [lab.wait(), job.wait()]
     });
     let [(lab_status, lab), (job_status, job)] = stopped.join().unwrap();
     assert_eq!([lab_status, job_status], [Some(101); 2]);
     let (_, end) = lab.split_once("replay of simple\n").expect(&lab);
-    assert!(end.starts_with("--- FAIL: early_stop::lab::b_simple_2B at "), "{lab}");
+    let (printed, _) = end.split_once("--- FAIL: early_stop::lab::b_simple_2B at ").expect(&lab);
+    for line in ["my line\n", "my message\n", "a line of simple\n", "] name.len() = 6\n"] {
+        assert!(printed.contains(line) && lab.matches(line).count() == 1, "{line}: {lab}");
+    }
+    assert_eq!(job.matches("a line of twin\n").count(), 1, "{job}");
     assert!(end.contains("\nstopped: 2 tests did not finish (0 of the course); "), "{lab}");
-    assert!(end.ends_with("println! are left out; a failed test's command shows them\n"), "{lab}");
     assert!(job.contains("--- FAIL: early_stop::job::simulated_count_twin at "), "{job}");
     assert!(job.contains("\nstopped: 1 test did not finish (1 of the course); "), "{job}");
 
     for (name, suite) in others {
         suite.release();
         let (status, text) = suite.wait();
-        let passed = if name == "no failure" { 4 } else { 2 };
+        let passed = if name == "no failure" { 5 } else { 3 };
         assert!(text.contains(&format!(". {passed} passed; ")), "with {name}:\n{text}");
-        assert_eq!(status, Some(if passed == 4 { 0 } else { 101 }), "with {name}");
+        assert_eq!(status, Some(if passed == 5 { 0 } else { 101 }), "with {name}");
     }
 }
 

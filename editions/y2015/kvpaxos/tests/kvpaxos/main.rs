@@ -8,6 +8,11 @@
 // A test's name ends in the tag of its part, in capitals.
 #![allow(non_snake_case)]
 
+// So the tester also keeps what a test in `mine.rs` prints.
+#[allow(unused_imports)]
+#[macro_use(dbg, eprint, eprintln, print, println)]
+extern crate labstd;
+
 mod harness;
 mod mine;
 mod partition;

@@ -164,11 +164,13 @@ fn start_carrier(sim: &Sim, stack_size: usize) -> CarrierThread {
     let task = Arc::new(Mutex::new(None));
     let carrier = CarrierThread { baton: Arc::clone(&baton), task: Arc::clone(&task) };
     let sim = SimPointer(sim);
+    let printer = crate::output::printer();
     thread::Builder::new()
         .name("simulated".into())
         .stack_size(stack_size)
         .spawn(move || {
             let sim = sim;
+            crate::output::set_printer(printer);
             loop {
                 let first = baton.wait();
                 let Some((slot, job)) = task.lock().take() else { return };

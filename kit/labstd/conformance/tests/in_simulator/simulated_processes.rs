@@ -18,8 +18,9 @@ impl Program for OutputRecorder {
         4711
     }
 
-    fn prints(&self, text: &str) {
+    fn prints(&self, text: &str) -> bool {
         self.0.with(|notes| notes.push(text.to_owned()));
+        true
     }
 
     fn exits(&self, status: Option<i32>, _: &'static Location<'static>) {

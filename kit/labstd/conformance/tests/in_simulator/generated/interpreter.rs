@@ -40,7 +40,9 @@ impl Program for RunOnDrop {
     fn id(&self) -> u32 {
         1
     }
-    fn prints(&self, _: &str) {}
+    fn prints(&self, _: &str) -> bool {
+        true
+    }
     fn exits(&self, _: Option<i32>, _: &'static Location<'static>) {}
     fn panics(&self) {}
 }

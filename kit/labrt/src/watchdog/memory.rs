@@ -1,0 +1,135 @@
+//! Ends a process whose runs fill the memory, and reports the thread that allocates.
+//!
+//! The system counts memory only for the whole process. But the kernel clears each new page for the
+//! thread that touches it, so that thread uses far more system time than the others.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::time::{Duration, Instant};
+
+use super::heartbeat::Heartbeat;
+use super::{failed_run, stop_watching};
+use crate::backtrace;
+use crate::config::GIGABYTE;
+use crate::failure::Failure;
+use crate::platform::{self, OsThread, Snapshot};
+
+/// Each run that goes on at the same time adds this to the limit.
+const BYTES_PER_RUN: u64 = 50_000_000;
+
+/// A simulation may switch threads between two samples, so the report takes the commonest thread.
+const MIN_SAMPLES: usize = 15;
+
+/// Sampling goes on until it catches that thread outside libc, while the thread goes on allocating.
+const MAX_SAMPLES: usize = 100;
+
+/// The other threads go on allocating during the report, if slowly. So it must end in this time.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
+
+static IS_OUT_OF_MEMORY: AtomicBool = AtomicBool::new(false);
+
+/// Returns whether the watchdog has found the process above [its limit](crate::Config::memory).
+pub fn is_out_of_memory() -> bool {
+    IS_OUT_OF_MEMORY.load(Relaxed)
+}
+
+pub(super) struct MemoryWatch {
+    /// The peak at the previous check. Linux starts a process with the peak of its parent.
+    peak: u64,
+    most_runs: u64,
+    /// The system time of each thread when the process reached half of its limit.
+    earlier_times: Option<HashMap<u32, Duration>>,
+}
+
+impl MemoryWatch {
+    pub(super) fn new() -> Self {
+        MemoryWatch { peak: platform::peak_memory(), most_runs: 0, earlier_times: None }
+    }
+
+    /// Does not return if the process has grown beyond the limit of its runs.
+    pub(super) fn check(&mut self, runs: &[Arc<Heartbeat>]) {
+        let peak = platform::peak_memory();
+        let has_grown = peak > std::mem::replace(&mut self.peak, peak);
+        self.most_runs = self.most_runs.max(runs.len() as u64);
+        let Some(limit) = runs.iter().map(|run| run.memory_limit).max() else { return };
+        if !has_grown || peak < limit / 2 {
+            return;
+        }
+        let times = OsThread::all().into_iter().map(|thread| (thread.0, thread.system_time()));
+        let earlier = self.earlier_times.get_or_insert_with(|| HashMap::from_iter(times));
+        if peak > limit.saturating_add(self.most_runs * BYTES_PER_RUN) {
+            let since = |it: &OsThread| earlier.get(&it.0).copied().unwrap_or_default();
+            let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
+            let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
+            report(runs, threads.max_by_key(load).unwrap_or(runs[0].thread()), peak);
+        }
+    }
+}
+
+fn report(runs: &[Arc<Heartbeat>], thread: OsThread, peak: u64) -> ! {
+    IS_OUT_OF_MEMORY.store(true, Relaxed);
+    slow_down_other_threads();
+    // In real time, a run has many threads, and its heartbeat knows only the first.
+    let run = runs.iter().find(|run| run.thread() == thread);
+    let run = run.or(runs.iter().find(|run| !run.is_simulated));
+    let Snapshot { thread, activity, time, frames, .. } = typical_snapshot(thread);
+    let frames = backtrace::filter_frames(&frames);
+    let thread = if thread.is_empty() { activity.label } else { thread };
+    let gigabytes = peak as f64 / GIGABYTE;
+    let message = format!(
+        "out of memory: the process holds {gigabytes:.1} GB, and the thread allocates most of it\n\
+         look for a loop that fills a list or a channel; LAB_MEMORY={} allows that many GB",
+        (2.0 * gigabytes).ceil()
+    );
+    match run.and_then(|run| stop_watching(run)) {
+        Some(report) => {
+            report(failed_run(Failure { message, location: None, thread, time }, frames, ""));
+        }
+        None => {
+            let simulated = run.filter(|run| run.is_simulated);
+            let test = simulated.map(|run| format!(" in {}", run.test_name)).unwrap_or_default();
+            printing::to_stderr(format!("\n{message}\nthe thread is {thread}{test}:\n{frames}"));
+        }
+    }
+    std::process::abort()
+}
+
+/// Stopping the threads for good could leave a lock held that the report needs.
+fn slow_down_other_threads() {
+    let watchdog = OsThread::current();
+    _ = std::thread::Builder::new().spawn(move || {
+        let begin = Instant::now();
+        while begin.elapsed() < REPORT_TIMEOUT {
+            let mut threads = OsThread::all();
+            threads.retain(|&thread| thread != watchdog && thread != OsThread::current());
+            platform::pause(&threads);
+        }
+        printing::to_stderr("\nout of memory: the process is above LAB_MEMORY\n");
+        std::process::abort();
+    });
+}
+
+/// Returns a snapshot of the simulated thread that runs most.
+fn typical_snapshot(thread: OsThread) -> Snapshot {
+    let mut samples = Vec::new();
+    let mut commonest = String::new();
+    for _ in 0..MAX_SAMPLES {
+        samples.push(platform::sample(thread));
+        // The simulator's own code has no name.
+        let names = samples.iter().map(|it| &it.thread).filter(|name| !name.is_empty());
+        let count = |name: &&String| names.clone().filter(|other| other == name).count();
+        commonest = names.clone().max_by_key(count).cloned().unwrap_or_default();
+        let whole = samples.iter().rposition(|it| it.thread == commonest && !it.frames.is_empty());
+        if let Some(at) = whole.filter(|_| samples.len() >= MIN_SAMPLES) {
+            return samples.swap_remove(at);
+        }
+    }
+    // A thread that never leaves libc is not in a short call such as `malloc`.
+    let last = platform::snapshot(thread, false);
+    if last.thread == commonest {
+        last
+    } else {
+        Snapshot { thread: commonest, ..Snapshot::default() }
+    }
+}

@@ -1,0 +1,134 @@
+//! Tests the reports about code that allocates, prints or recurses without end.
+
+#![allow(clippy::dbg_macro, clippy::print_stdout, reason = "stands in for a lab")]
+
+use std::hint::black_box;
+
+use labrt::thread::{Builder, sleep};
+use labrt::time::Duration;
+use tester::{ChildOutput, ChildTest, test};
+
+/// The line in [`hoard`] that allocates.
+const HOARDING_LINE: u32 = line!() + 6;
+
+/// Holds at most 400 MB, so that a missing limit fails a test and does not harm the machine.
+fn hoard(rounds: usize, between: fn()) {
+    let mut list = vec![Vec::new(); 500];
+    for round in 0..rounds {
+        list[round % 500] = black_box(vec![1_u8; 800_000]);
+        between();
+    }
+}
+
+fn run_hoarder(child: ChildTest, rounds: usize, between: fn()) -> Option<ChildOutput> {
+    child.env("LAB_MEMORY", "0.05").run(|| {
+        test("Test: hoards", move |ctx| {
+            println!("my line");
+            let ticker = ctx.spawn("ticker", move || (0..rounds).for_each(|_| pause()));
+            let hoarder = Builder::new().name("hoarder").spawn(move || hoard(rounds, between));
+            hoarder.unwrap().join().unwrap();
+            ticker.join();
+        });
+    })
+}
+
+fn pause() {
+    sleep(Duration::from_micros(1));
+}
+
+fn assert_hoarder_is_reported(child: ChildTest, between: fn(), parts: &[&str]) {
+    let Some(output) = run_hoarder(child, 100_000, between) else { return };
+    assert!(!output.passed());
+    let line = format!("runaway_code.rs:{HOARDING_LINE}");
+    output.assert_contains(&["out of memory: ", "'hoarder'", &line]);
+    output.assert_contains(parts);
+}
+
+#[test]
+fn a_loop_that_fills_the_memory_is_reported_below_its_printed_lines() {
+    assert_hoarder_is_reported(ChildTest::new(), || (), &["stdout ----\nmy line\n", "--- FAIL: "]);
+}
+
+#[test]
+fn the_report_names_the_thread_that_allocates_even_if_others_run() {
+    assert_hoarder_is_reported(ChildTest::new(), pause, &["--- FAIL: "]);
+}
+
+#[test]
+fn the_memory_is_limited_in_real_time_too() {
+    assert_hoarder_is_reported(ChildTest::new().env("LAB_CLOCK", "real"), || (), &["::hoard\n"]);
+}
+
+#[test]
+fn under_the_grader_only_its_own_limit_holds() {
+    let report = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&report, "key secret\n").unwrap();
+    let child = ChildTest::new().env("LAB_REPORT", report.path());
+    let Some(output) = run_hoarder(child, 2_000, || ()) else { return };
+    assert!(output.passed(), "{output:?}");
+}
+
+fn print_and_fail(child: ChildTest) -> Option<(ChildOutput, String)> {
+    let site = format!("runaway_code.rs:{} prints most", line!() + 4);
+    let body = |_: &tester::Context| {
+        println!("first line");
+        for number in 0..200_000 {
+            println!("polling {number:010}");
+        }
+        println!("last line");
+        tester::fail!(NoProgress, "no leader");
+    };
+    Some((child.run(|| test("Test: prints", body))?, site))
+}
+
+#[test]
+fn a_run_keeps_only_its_first_and_last_lines() {
+    let Some((output, site)) = print_and_fail(ChildTest::new()) else { return };
+    for line in ["first line\n", "last line\n"] {
+        assert_eq!(output.stdout.matches(line).count(), 1, "{line}");
+    }
+    let kept = output.stdout.matches("polling ").count();
+    assert!((50_000..60_000).contains(&kept), "{kept}");
+    output
+        .assert_contains(&[&format!("note: {} printed lines are left out", 200_000 - kept), &site]);
+}
+
+#[test]
+fn nocapture_shows_each_line() {
+    let Some((output, site)) = print_and_fail(ChildTest::new().arg("--nocapture")) else { return };
+    assert_eq!(output.stdout.matches("polling ").count(), 200_000);
+    assert!(!output.stderr.contains(&site), "{}", output.stderr);
+}
+
+const PING_LINE: u32 = line!() + 3;
+
+fn ping(depth: u64) -> u64 {
+    black_box(pong(black_box(depth + 1)) + 1)
+}
+
+fn pong(depth: u64) -> u64 {
+    if depth == u64::MAX { 0 } else { black_box(ping(black_box(depth + 1)) + 2) }
+}
+
+#[test]
+fn a_stack_overflow_names_the_lines_of_the_recursion() {
+    let Some(output) = ChildTest::new().run(|| test("Test: recurses", |_| _ = ping(0))) else {
+        return;
+    };
+    let [ping, pong] = [PING_LINE, PING_LINE + 4].map(|line| format!("runaway_code.rs:{line}"));
+    output.assert_contains(&["stack overflow ", "the recursion is at ", &ping, &pong]);
+    assert!(!output.stderr.contains("spawned at"), "{}", output.stderr);
+}
+
+#[test]
+fn dbg_returns_its_values_and_prints_them_once() {
+    let line = line!() + 2;
+    let body = |_: &tester::Context| {
+        let (sum, text) = dbg!(1 + 2, String::from("a").len());
+        tester::ensure!((sum, text) != (3, 1), NoProgress, "as expected");
+    };
+    let Some(output) = ChildTest::new().run(|| test("Test: dbg", body)) else { return };
+    output.assert_contains(&["as expected"]);
+    let expected = format!("runaway_code.rs:{line}:27] 1 + 2 = 3\n");
+    assert_eq!(output.stdout.matches(&expected).count(), 1, "{output:?}");
+}
