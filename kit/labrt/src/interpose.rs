@@ -38,12 +38,18 @@ pub fn outside<R>(work: impl FnOnce() -> R) -> R {
 
     impl Drop for RestoreSim {
         fn drop(&mut self) {
-            sim::CURRENT.set(self.0);
+            replace_sim(self.0);
         }
     }
 
-    let _restore = RestoreSim(sim::CURRENT.replace(std::ptr::null()));
+    let _restore = RestoreSim(replace_sim(std::ptr::null()));
     work()
+}
+
+/// This is not generic, so that it is optimised with this crate.
+#[inline(never)]
+fn replace_sim(sim: *const Sim) -> *const Sim {
+    sim::CURRENT.replace(sim)
 }
 
 /// Sets whether the calling OS thread may access its simulation. This is needed because locks and

@@ -26,10 +26,16 @@ thread_local! {
 ///
 /// If `compute` panics.
 pub fn catch_panic<R>(compute: impl FnOnce() -> R) -> Result<R, String> {
-    let before = IS_CATCHING.replace(true);
+    let before = set_catching(true);
     let result = catch_unwind(AssertUnwindSafe(compute));
-    IS_CATCHING.set(before);
+    set_catching(before);
     result.map_err(|payload| payload_text(&*payload))
+}
+
+/// Returns the previous value. This is not generic, so that it is optimised with this crate.
+#[inline(never)]
+fn set_catching(is_catching: bool) -> bool {
+    IS_CATCHING.replace(is_catching)
 }
 
 /// Installs our panic hook, once per process. It chains to the previous hook.

@@ -8,14 +8,42 @@
 
 #![expect(clippy::disallowed_types, reason = "labrt's locks end with the simulation")]
 
-use real_parking_lot::{Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use real_parking_lot::lock_api::{GuardNoSend, Mutex, RawMutex};
+use real_parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// A value that is set once, without a labrt operation.
 pub type Once<T> = std::sync::OnceLock<T>;
 
 /// A value behind a plain lock, whose holder must perform no labrt operation.
 #[derive(Debug, Default)]
-pub struct Shared<T>(Mutex<T>);
+pub struct Shared<T>(Mutex<OutlinedLock, T>);
+
+/// parking_lot's lock, compiled once in this crate. Inlined into a test, it would call the copies of
+/// std's atomic operations in an unoptimised crate, which costs a tenth of a suite.
+struct OutlinedLock(real_parking_lot::RawMutex);
+
+// SAFETY: each method forwards to a lock with the same contract.
+unsafe impl RawMutex for OutlinedLock {
+    const INIT: Self = OutlinedLock(RawMutex::INIT);
+
+    type GuardMarker = GuardNoSend;
+
+    #[inline(never)]
+    fn lock(&self) {
+        self.0.lock();
+    }
+
+    #[inline(never)]
+    fn try_lock(&self) -> bool {
+        self.0.try_lock()
+    }
+
+    #[inline(never)]
+    unsafe fn unlock(&self) {
+        // SAFETY: the caller holds the lock.
+        unsafe { self.0.unlock() }
+    }
+}
 
 impl<T> Shared<T> {
     /// Creates a lock around a value.
