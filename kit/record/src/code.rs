@@ -114,9 +114,10 @@ pub fn sources(lab: &Path) -> BTreeMap<PathBuf, u64> {
 /// Adds the scenarios that a source names. A macro of the tester includes them.
 fn with_scenarios(lab: &Path, mut sources: FileContents) -> FileContents {
     let code = String::from_iter(sources.values().map(|it| String::from_utf8_lossy(it)));
+    let quoted = Vec::from_iter(code.split('"'));
     for file in dir_entries(&lab.join("scenarios")) {
-        let name = format!("\"{}\"", file.file_stem().unwrap_or_default().display());
-        if file.extension() == Some("scenario".as_ref()) && code.contains(&name) {
+        let name = file.file_stem().unwrap_or_default().to_string_lossy();
+        if file.extension() == Some("scenario".as_ref()) && quoted.contains(&&*name) {
             let contents = fs::read(&file).unwrap_or_default();
             sources.insert(file, contents);
         }

@@ -169,19 +169,30 @@ impl Stage {
         parties.iter().for_each(|&party| self.check_up(party));
         let mut left = if let Limit::Time(time) = limit { time } else { COMMAND_TIMEOUT };
         let mut traffic = Traffic::default();
-        while !goal() && !self.route_pending(&mut traffic, fate, goal) {
+        // Most steps of a clock wake no thread, and then the goal need not be asked again.
+        let mut asked_at = None;
+        loop {
+            if asked_at.is_none() || asked_at != labrt::steps::turns() {
+                if goal() {
+                    return true;
+                }
+                asked_at = labrt::steps::turns();
+            }
+            if self.route_pending(&mut traffic, fate, goal) {
+                return true;
+            }
             if traffic.quiet_time >= QUIET_PERIOD {
                 self.unblock_links(&mut traffic, fate);
             }
             if left.is_zero() || (limit == Limit::Quiet && traffic.quiet_time >= QUIET_PERIOD) {
-                return false;
+                // A lease may have ended by the clock alone.
+                return goal();
             }
             let step = left.min(CLOCK_STEP);
             self.advance_clocks(parties, step);
             left -= step;
             traffic.quiet_time += step;
         }
-        true
     }
 
     /// Exchanges a server's calls with some peers, for up to twelve seconds. A peer may reject them

@@ -41,7 +41,7 @@ impl Stage {
 
     /// Returns whether server `i` believes that it leads.
     pub(crate) fn leads(&self, i: usize) -> bool {
-        self.h.state(i).is_some_and(|(_, leads)| leads)
+        self.h.cluster().leads(i)
     }
 
     /// Offers a command to server `i`, if it runs. The client has a thread, which can stall

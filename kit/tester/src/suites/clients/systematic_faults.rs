@@ -87,9 +87,7 @@ where
                 has_missed && cast.is_done(),
             );
             cluster.partition(&[&[leader], &[behind, other]]);
-            scene.wait_until("this follower leads", MAX_WAIT, || {
-                cluster.node(behind).is_some_and(|node| node.is_leader())
-            });
+            scene.wait_until("this follower leads", MAX_WAIT, || cluster.leads(behind));
             cast.run(scene, [behind, other], keep_busy);
             cluster.connect_living();
         });
