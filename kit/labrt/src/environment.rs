@@ -63,10 +63,10 @@ impl Variables {
         pairs: impl IntoIterator<Item = (S, S)>,
         read: impl FnOnce(&mut Self) -> Result<T, String>,
     ) -> Result<T, String> {
-        let pairs = pairs
-            .into_iter()
-            .map(|(name, value)| (name.into().to_string_lossy().into_owned(), value.into()));
-        let mut variables = Variables { unread: pairs.collect(), known: Vec::new() };
+        let mut variables = Variables { unread: BTreeMap::new(), known: Vec::new() };
+        for (name, value) in pairs {
+            variables.unread.insert(name.into().to_string_lossy().into_owned(), value.into());
+        }
         let settings = read(&mut variables)?;
         match variables.unread.iter().find(|(name, _)| name.starts_with("LAB_")) {
             None => Ok(settings),

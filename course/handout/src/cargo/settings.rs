@@ -60,6 +60,8 @@ fn package_overrides(kit_overrides: &TomlItem) -> Table {
         }
     }
     HOT_PACKAGES.split(' ').for_each(|package| set(package, "debug-assertions", false.into()));
+    // Only their own tests need line tables, and every student waits for these two.
+    ["labrpc", "labrt"].into_iter().for_each(|package| set(package, "debug", false.into()));
     packages
 }
 

@@ -3,7 +3,6 @@
 //! The system counts memory only for the whole process. But the kernel clears each new page for the
 //! thread that touches it, so that thread uses far more system time than the others.
 
-use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -39,7 +38,7 @@ pub(super) struct MemoryWatch {
     peak: u64,
     most_runs: u64,
     /// The system time of each thread when the process reached half of its limit.
-    earlier_times: Option<HashMap<u32, Duration>>,
+    earlier_times: Option<Vec<(OsThread, Duration)>>,
 }
 
 impl MemoryWatch {
@@ -56,10 +55,12 @@ impl MemoryWatch {
         if !has_grown || peak < limit / 2 {
             return;
         }
-        let times = OsThread::all().into_iter().map(|thread| (thread.0, thread.system_time()));
-        let earlier = self.earlier_times.get_or_insert_with(|| HashMap::from_iter(times));
+        let times = OsThread::all().into_iter().map(|thread| (thread, thread.system_time()));
+        let earlier = self.earlier_times.get_or_insert_with(|| times.collect());
         if peak > limit.saturating_add(self.most_runs * BYTES_PER_RUN) {
-            let since = |it: &OsThread| earlier.get(&it.0).copied().unwrap_or_default();
+            let since = |thread: &OsThread| {
+                earlier.iter().find(|it| it.0 == *thread).map(|it| it.1).unwrap_or_default()
+            };
             let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
             let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
             report(runs, threads.max_by_key(load).unwrap_or(runs[0].thread()), peak);
