@@ -128,11 +128,13 @@ check_lint() {
     step "${clippy[@]}" --workspace --all-features --all-targets -- "${deny_warnings[@]}"
     # These tests run only on request, so --all-targets leaves them out.
     step "${clippy[@]}" --workspace --all-features --test browser --test workspaces -- "${deny_warnings[@]}"
-    # No other step builds dslogs as its alias does.
-    step "${clippy[@]}" -p scripts --no-default-features --features dslogs --bin dslogs -- "${deny_warnings[@]}"
+    # No other step builds the tools as their aliases do.
+    for tool in dslogs dstest lab; do
+        step "${clippy[@]}" -p scripts --no-default-features --features $tool --bin $tool -- "${deny_warnings[@]}"
+    done
 }
 
 # Builds the tools in target/debug. Only a command that names a test gets the features of the tests.
 build_tools() {
-    step cargo build --workspace --all-features --bin bughunt --bin handout --bin lab --test stderr
+    step cargo build --workspace --all-features --bin bughunt --bin grader --bin handout --bin lab --test stderr
 }

@@ -60,22 +60,21 @@ use std::time::SystemTime;
 
 use anyhow::{Context, Result, bail};
 use batch::Batch;
+use catalog::edition::is_of_other_years;
 use colours::Colours;
-use handout::edition::is_of_other_years;
 use options::{Options, Subcommands};
 use printing::escaped_name;
-
-use crate::backup::{Writer, has_added_field};
-use crate::past_runs::store;
-use crate::plural::pluralize;
-use crate::runner::lock::Lock;
-use crate::runner::logs::LogFolder;
-use crate::runner::names::{self, Years};
-use crate::runner::results::Results;
-use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, Runner, coverage, environment, junit, packages, replay};
-use crate::{files, root};
+use toolbox::backup::{Writer, has_added_field};
+use toolbox::past_runs::store;
+use toolbox::plural::pluralize;
+use toolbox::runner::lock::Lock;
+use toolbox::runner::logs::LogFolder;
+use toolbox::runner::names::{self, Years};
+use toolbox::runner::results::Results;
+use toolbox::runner::stop::StopFlag;
+use toolbox::runner::workspace::{Test, Workspace};
+use toolbox::runner::{Clock, Runner, coverage, environment, junit, packages, replay};
+use toolbox::{files, root};
 
 /// The exit status if a test failed, or if the user interrupted the batch.
 const EXIT_FAILED: u8 = 1;

@@ -22,6 +22,7 @@
 //! | `search` | finds a failure, shrinks it, and finds when it becomes inevitable |
 //! | `recorded_run` | the printed text, and what the search adds to the bundle |
 
+mod options;
 mod recorded_run;
 mod run_spec;
 mod search;
@@ -31,15 +32,14 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-use serde_json::{Value, json};
-
-use crate::files;
-use crate::runner::names::{self, Years};
-use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, packages, replay};
-use crate::shared_options::Explain;
-use crate::stdout;
+pub use options::Explain;
 use recorded_run::RecordedRun;
+use serde_json::{Value, json};
+use toolbox::files;
+use toolbox::runner::names::{self, Years};
+use toolbox::runner::workspace::{Test, Workspace};
+use toolbox::runner::{Clock, packages, replay};
+use toolbox::stdout;
 use trials::{BundleScope, FailedRun, Trials};
 
 /// When each phase ends, as a fraction of the search time: three rounds of shrinking, then the
@@ -60,7 +60,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
     if std::env::var("LAB_CLOCK").is_ok_and(|clock| clock == "real") {
         bail!("a run in real time cannot be repeated: unset LAB_CLOCK");
     }
-    let root = crate::root::find()?;
+    let root = toolbox::root::find()?;
     let mut workspace =
         Workspace { features: options.features.arguments(), ..Workspace::at(&root.folder) };
     let metadata = workspace.metadata()?;
@@ -96,16 +96,16 @@ fn reject_ambiguous(name: &str, named: &[Test]) -> Result<()> {
 }
 
 /// The result of a search.
-pub(crate) struct Explanation {
+pub struct Explanation {
     /// The text for the terminal.
-    pub(crate) text: String,
+    pub text: String,
     /// The contents of the `--json` file.
-    pub(crate) json: Value,
+    pub json: Value,
 }
 
 /// Explains a failure of one of the tests `named`, and writes the bundle. The search also uses
 /// the tests in `all` that belong to the same lab.
-pub(crate) fn explain(
+pub fn explain(
     options: &Explain,
     named: &[Test],
     all: &[Test],

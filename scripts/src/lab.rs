@@ -14,18 +14,17 @@
 //! | `grep` | searches the steps of the last failure |
 //! | `update` | takes the update of a class |
 //! | `handin` | checks and packs a student's code |
-//! | `grader` | grades it |
+//! | `staff` | hands `grade` and the other commands for instructors over to the grader |
 //!
-//! Other commands also use `explain`, `play` and `past_runs`, so these modules are next to this one.
+//! The staff's tools also use `explain` and `play`, so these modules are next to this one.
 
 mod cluster;
-#[cfg(feature = "grade")]
-mod grader;
 mod grep;
-mod handin;
+pub mod handin;
 mod next;
 mod options;
 mod progress;
+mod staff;
 mod torture;
 mod update;
 
@@ -33,12 +32,15 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use options::{Cli, Subcommands};
+pub use staff::find_kit;
 
-const EXIT_ERROR: u8 = 2;
+/// The exit status after an error.
+pub const EXIT_ERROR: u8 = 2;
 
 /// How a command ends without an error, and its exit status.
 #[derive(Clone, Copy, Debug)]
-enum Exit {
+pub enum Exit {
+    /// The command has done its task.
     Done = 0,
     /// Some submissions have no grade, a scenario has failed, no step matches, or the user has
     /// interrupted tests.
@@ -48,9 +50,18 @@ enum Exit {
 /// Runs the program. Its exit status is 0 if it has done its task, 1 if it could not grade some
 /// submissions, a scenario has failed or no step matches, and 2 after an error.
 pub fn main() -> ExitCode {
-    crate::runner::environment::print_if_runner();
-    let cli: Cli = cli::parse(grep::args_with_escaped_arrows(), EXIT_ERROR.into());
-    run(cli.command).map_or_else(
+    toolbox::runner::environment::print_if_runner();
+    let arguments = grep::args_with_escaped_arrows();
+    if staff::is_for_grader(&arguments) {
+        return exit_code(staff::run(&arguments).map(|()| Exit::Done));
+    }
+    let cli: Cli = cli::parse(arguments, EXIT_ERROR.into());
+    exit_code(run(cli.command))
+}
+
+/// Returns the exit status for the result of a command, and prints its error.
+pub fn exit_code(result: Result<Exit>) -> ExitCode {
+    result.map_or_else(
         |error| {
             printing::error_line!("error: {error:#}");
             ExitCode::from(EXIT_ERROR)
@@ -76,26 +87,6 @@ fn run(command: Subcommands) -> Result<Exit> {
             let has_found = crate::play::search::run(&options)?;
             return Ok(if has_found { Exit::Incomplete } else { Exit::Done });
         }
-        #[cfg(feature = "grade")]
-        Subcommands::Grade(options) => return grader::grade(&options),
-        #[cfg(feature = "grade")]
-        Subcommands::Check { rules, host } => grader::check(&rules, &host),
-        #[cfg(feature = "grade")]
-        Subcommands::Merge { parts, files } => return grader::merge(&parts, &files),
-        #[cfg(feature = "grade")]
-        Subcommands::Gradescope(options) => grader::gradescope(&options),
-        #[cfg(not(feature = "grade"))]
-        _ => exec_full_lab(),
     };
     done.map(|()| Exit::Done)
-}
-
-/// Runs the kit's `lab-full` binary instead, because a student's `lab` has no grader.
-#[cfg(not(feature = "grade"))]
-fn exec_full_lab() -> Result<()> {
-    let mut command = crate::cargo::command("run");
-    command.arg("--manifest-path").arg(crate::root::repo_root()?.join("Cargo.toml"));
-    command.args(["-p", "scripts", "--no-default-features", "--features", "grade"]);
-    command.args(["--bin", "lab-full", "--"]).args(std::env::args_os().skip(1));
-    cluster::exec(&mut command)
 }

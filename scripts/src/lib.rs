@@ -1,50 +1,17 @@
-//! The tools for the labs. Each public module is a command, and the commands share the private
-//! modules. No module imports a command: `tests/imports.rs` checks this.
+//! The students' tools. `dslogs`, `dstest`, `lab` and `test_mr` are commands, and no module imports
+//! a command: `tests/imports.rs` checks this. What they share is in the crate `toolbox`.
 //!
-//! Print an `anyhow` error with `{error:#}`, which adds its causes to the line.
+//! The other public items are for the crate `staff`, and may change.
 
-#![cfg_attr(not(feature = "grade"), allow(unused, reason = "the other features use the rest"))]
-
-#[cfg(feature = "dstest")]
-pub mod bughunt;
 #[cfg(feature = "dslogs")]
 pub mod dslogs;
 #[cfg(feature = "dstest")]
 pub mod dstest;
-#[cfg(feature = "dstest")]
-pub mod handbook;
-#[cfg(feature = "dstest")]
+#[cfg(feature = "lab")]
+pub mod explain;
+#[cfg(feature = "lab")]
 pub mod lab;
+#[cfg(feature = "lab")]
+pub mod play;
 #[cfg(feature = "dstest")]
 pub mod test_mr;
-
-#[cfg(feature = "dstest")]
-mod backup;
-#[cfg(feature = "dstest")]
-mod cargo;
-#[cfg(feature = "dstest")]
-mod catalogue;
-#[cfg(feature = "dstest")]
-mod copies;
-#[cfg(feature = "dstest")]
-mod explain;
-#[cfg(feature = "dstest")]
-mod files;
-#[cfg(feature = "dstest")]
-mod go_times;
-#[cfg(feature = "dstest")]
-mod past_runs;
-#[cfg(feature = "dstest")]
-mod platform;
-#[cfg(feature = "dstest")]
-mod play;
-#[cfg(feature = "dstest")]
-mod plural;
-#[cfg(feature = "dstest")]
-mod root;
-#[cfg(feature = "dstest")]
-mod runner;
-#[cfg(feature = "dstest")]
-mod shared_options;
-#[cfg(feature = "dstest")]
-mod stdout;

@@ -21,13 +21,12 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-
-use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, RunMode, Runner, Seeds};
-use crate::stdout;
-use handout::course::{Lab, split};
-use handout::edition::OTHER;
+use catalog::course::{Lab, split};
+use catalog::edition::OTHER;
+use toolbox::runner::stop::StopFlag;
+use toolbox::runner::workspace::{Test, Workspace};
+use toolbox::runner::{Clock, RunMode, Runner, Seeds};
+use toolbox::stdout;
 
 const PACKAGE: &str = "mapreduce";
 
@@ -84,8 +83,8 @@ struct BuiltTests {
 
 impl BuiltTests {
     fn build(quiet: bool) -> Result<Self> {
-        crate::platform::require_unix("this test")?;
-        let root = crate::root::find()?.folder;
+        toolbox::platform::require_unix("this test")?;
+        let root = toolbox::root::find()?.folder;
         let workspace = Workspace::at(&root);
         let mut labs = workspace.labs()?;
         labs.retain(|lab| lab.package == PACKAGE);
@@ -168,7 +167,7 @@ fn print_line(line: &str) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use handout::edition::Edition;
+    use catalog::edition::Edition;
 
     #[test]
     fn the_script_of_2020_had_five_tests() {

@@ -14,15 +14,14 @@ use pulldown_cmark::{Event, Parser};
 fn wrong_argument_is_one_line_that_names_it() {
     let dstest = ("dstest", env!("CARGO_BIN_EXE_dstest"));
     let dslogs = ("dslogs", env!("CARGO_BIN_EXE_dslogs"));
-    let bughunt = ("bughunt", env!("CARGO_BIN_EXE_bughunt"));
     for ((name, program), arguments, message) in [
         (dstest, [b"2A".as_slice(), b"raft\xff"], r"the argument raft\xff is not UTF-8"),
         (dslogs, [b"--from", b"\xff"], r"the argument \xff is not UTF-8"),
         (dstest, [b"2A", "--no\u{202e}".as_bytes()], r"unexpected argument '--no\u{202e}' found"),
         (
-            bughunt,
-            [b"raft", b"--folders"],
-            "unexpected argument '--folders' found; tip: a similar argument exists: '--folder'",
+            dstest,
+            [b"raft", b"--verbos"],
+            "unexpected argument '--verbos' found; tip: a similar argument exists: '--verbose'",
         ),
         (dslogs, [b"x", b"--no\x1b[2J"], "unexpected argument '--no' found"),
     ] {
@@ -79,17 +78,15 @@ fn option_errors(command: &str) -> Option<String> {
         return option_errors(&format!("{lab}-cluster {}", rest.join(" ")));
     }
     let (&name, arguments) = words.split_first()?;
-    let sibling = Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name);
-    let program: &Path = match name {
-        "bughunt" => env!("CARGO_BIN_EXE_bughunt").as_ref(),
-        "dslogs" => env!("CARGO_BIN_EXE_dslogs").as_ref(),
-        "dstest" => env!("CARGO_BIN_EXE_dstest").as_ref(),
-        "handbook" => env!("CARGO_BIN_EXE_handbook").as_ref(),
-        "lab" => env!("CARGO_BIN_EXE_lab").as_ref(),
-        // These programs are from other packages. `cargo test --workspace` builds them.
-        _ if name == "handout" || name.ends_with("-cluster") => &sibling,
-        _ => return None,
-    };
+    let is_for_grader =
+        ["grade", "check", "merge", "gradescope"].iter().any(|it| arguments.first() == Some(it));
+    let name = if name == "lab" && is_for_grader { "grader" } else { name };
+    let programs = ["bughunt", "dslogs", "dstest", "grader", "handbook", "handout", "lab"];
+    if !programs.contains(&name) && !name.ends_with("-cluster") {
+        return None;
+    }
+    // Some programs are from other packages. `cargo test --workspace` builds them.
+    let program = Path::new(env!("CARGO_BIN_EXE_lab")).with_file_name(name);
     let is_placeholder =
         |word: &&str| word.len() > 3 && word.chars().all(|letter| letter.is_ascii_uppercase());
     if arguments.is_empty() || arguments.iter().any(is_placeholder) {

@@ -1,6 +1,5 @@
-//! Checks the module layering. No module imports a command (a public module of this library),
-//! except its own submodules, and the folders of the tester, `story` and `handout` import only
-//! lower ones.
+//! Checks the module layering. No module imports a command of `scripts` or `staff`, except its own
+//! submodules, and the folders of the tester, `story` and `handout` import only lower ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,14 +11,13 @@ const WHOLE_CRATE: [&str; 2] = ["*", "as"];
 
 #[test]
 fn no_module_imports_a_command() {
-    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("src");
-    let library = fs::read_to_string(sources.join("lib.rs")).unwrap();
-    let commands: Vec<&str> = library
-        .lines()
-        .filter_map(|line| line.strip_prefix("pub mod ")?.strip_suffix(';'))
-        .collect();
-    assert!(commands.contains(&"dstest"), "lib.rs declares its commands in another way");
+    assert_apart("src", &["dslogs", "dstest", "lab", "test_mr"]);
+    assert_apart("../course/staff/src", &["bughunt", "grader", "handbook"]);
+}
 
+fn assert_apart(folder: &str, commands: &[&str]) {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    assert!(commands.iter().all(|name| sources.join(format!("{name}.rs")).is_file()));
     let mut wrong = Vec::new();
     for file in files_in(&sources) {
         let module = file.strip_prefix(&sources).unwrap().with_extension("");
@@ -80,7 +78,8 @@ fn the_folders_of_story_import_only_lower_ones() {
 
 #[test]
 fn the_folders_of_handout_import_only_lower_ones() {
-    let layers = ["files", "catalog", "text", "cargo", "workspace", "update", "options", "main"];
+    let layers =
+        ["files", "lab_selection", "text", "cargo", "workspace", "update", "options", "main"];
     assert_layers("course/handout/src", &layers);
 }
 

@@ -9,14 +9,14 @@
 //! *kit*. The finished workspace does not need the kit.
 //!
 //! This package is separate from the other tools, because it is the first binary that an
-//! instructor or a student builds. The other tools use its modules.
+//! instructor or a student builds. `lab` and the staff's tools use its modules.
 //!
 //! The data flows through the folders in this order, and each imports only earlier ones:
 //!
 //! | folder | contents |
 //! |---|---|
 //! | `files` | reads and writes files, and runs Git |
-//! | `catalog` | the labs, parts and tests of each year |
+//! | `lab_selection` | the year, the labs and the solutions of one workspace |
 //! | `text` | adapts the kit's sources and pages to a year |
 //! | `cargo` | generates the manifests and settings |
 //! | `workspace` | decides which files a workspace gets, and records them in `.handout.json` |
@@ -66,8 +66,8 @@
 //! 4. Run `.ci/full years`.
 
 mod cargo;
-mod catalog;
 mod files;
+mod lab_selection;
 mod options;
 mod text;
 pub mod update;
@@ -76,13 +76,14 @@ mod workspace;
 use std::fs;
 use std::process::ExitCode;
 
+use catalog::course;
+use catalog::edition::Edition;
+
 pub use cargo::facades;
-pub use catalog::{course, edition, sources};
 pub use files::{checkout, failed, git, kit, links, manifest, originals, sync};
 pub use workspace::{class, contents, record};
 
 use contents::Handout;
-use edition::Edition;
 use options::Options;
 use text::listings;
 use workspace::create::{create_folder, write_workspace};

@@ -1,4 +1,4 @@
-//! `lab`: shows students their next step and grades their code, see [`scripts::lab`].
+//! `lab`: shows students their next step, see [`scripts::lab`].
 
 fn main() -> std::process::ExitCode {
     scripts::lab::main()

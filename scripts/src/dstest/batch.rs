@@ -10,15 +10,15 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use printing::{escaped, escaped_name};
 use record::FailureKind;
+use toolbox::runner::logs::LogFolder;
+use toolbox::runner::results::{FailureRecord, FailureSignature, Results};
+use toolbox::runner::workspace::Test;
+use toolbox::runner::{Clock, Outcome, Run, RunMode, Runner, Seeds, replay};
 
 use super::colours::Colours;
 use super::options::Options;
 use super::progress::{Progress, RemainingWork};
 use super::scheduler::{Chunk, NextAction, Policy, Scheduler};
-use crate::runner::logs::LogFolder;
-use crate::runner::results::{FailureRecord, FailureSignature, Results};
-use crate::runner::workspace::Test;
-use crate::runner::{Clock, Outcome, Run, RunMode, Runner, Seeds, replay};
 
 /// How often an idle worker checks for a signal, which does not wake it.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);

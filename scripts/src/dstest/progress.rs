@@ -13,9 +13,9 @@ use anyhow::{Error, Result};
 use indicatif::{
     HumanCount, HumanDuration, MultiProgress, ProgressBar, ProgressState, ProgressStyle,
 };
+use toolbox::stdout;
 
 use super::colours::Colours;
-use crate::stdout;
 
 /// The interval at which the bars are redrawn when nothing happens.
 const REDRAW_INTERVAL: Duration = Duration::from_millis(200);

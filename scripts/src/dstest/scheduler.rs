@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::runner::Seeds;
+use toolbox::runner::Seeds;
 
 const TARGET_CHUNK_SECONDS: f64 = 0.5;
 
@@ -131,7 +131,7 @@ impl Scheduler {
         size.min(queue.waiting_runs().div_ceil(self.policy.workers)).max(1)
     }
 
-    /// Records whether a test [is batchable](crate::runner::Outcome::is_batchable).
+    /// Records whether a test [is batchable](toolbox::runner::Outcome::is_batchable).
     pub(crate) fn set_batchable(&mut self, test: usize, is_batchable: bool) {
         self.queues[test].is_batchable = is_batchable;
     }

@@ -5,12 +5,12 @@ use std::io::IsTerminal;
 use comfy_table::{Cell, CellAlignment, Color, Table, presets};
 use indicatif::HumanCount;
 use printing::{escaped, escaped_name};
+use toolbox::plural::pluralize;
+use toolbox::runner::Clock;
+use toolbox::runner::results::{FailureGroup, FailureRecord, Results, Tally, describe_undecided};
+use toolbox::runner::statistics::Moments;
 
 use super::colours::Colours;
-use crate::plural::pluralize;
-use crate::runner::Clock;
-use crate::runner::results::{FailureGroup, FailureRecord, Results, Tally, describe_undecided};
-use crate::runner::statistics::Moments;
 
 /// The largest number of groups to print. The JSON file has all failures.
 const MAX_FAILURE_GROUPS: usize = 20;
@@ -256,8 +256,8 @@ fn describe_group(results: &Results, group: &FailureGroup, colours: Colours) -> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runner::workspace::Test;
-    use crate::runner::{Failure, Metrics, Run};
+    use toolbox::runner::workspace::Test;
+    use toolbox::runner::{Failure, Metrics, Run};
 
     fn results() -> Results {
         let names = ["a::initial_election_2A", "a::not_run_2A", "a::many_elections_2A"];

@@ -9,11 +9,11 @@ use anyhow::{Context, Result};
 use record::bundle::{FACTS, Facts, LATEST, PAGE, STEPS, STORY};
 use record::draft::DraftFolder;
 use record::story::{Risk, Story};
+use toolbox::files::{self, error_context};
+use toolbox::plural::pluralize;
 
 use super::search::{BISECT_RESOLUTION, CriticalInterval};
 use super::trials::{BundleScope, FailedRun, Trials};
-use crate::files::{self, error_context};
-use crate::plural::pluralize;
 
 const MAX_MESSAGE_LINES: usize = 12;
 

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use crate::runner::workspace::Test;
+use toolbox::runner::workspace::Test;
 
 /// Tests have fewer clients than this, or too many to remove them one by one.
 const MAX_CLIENTS: u64 = 20;

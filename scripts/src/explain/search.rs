@@ -6,10 +6,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use record::story::Risk;
+use toolbox::runner::workspace::Test;
 
 use super::run_spec::{RunSpec, random_below, random_seed};
 use super::trials::{FailedRun, NO_TIME_LIMIT, Trial, Trials};
-use crate::runner::workspace::Test;
 
 /// One in this many trials uses a different test of the lab.
 const OTHER_TEST_ONE_IN: u64 = 4;

@@ -7,10 +7,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, bail};
 use indicatif::{ProgressBar, ProgressStyle};
 use record::FailureKind;
+use toolbox::runner::stop::StopFlag;
+use toolbox::runner::{Clock, Failure, Run, RunMode, Runner, Seeds, logs};
 
 use super::run_spec::RunSpec;
-use crate::runner::stop::StopFlag;
-use crate::runner::{Clock, Failure, Run, RunMode, Runner, Seeds, logs};
 
 /// The timeout of a trial until the typical duration of a run is known.
 const INITIAL_TIMEOUT: Duration = Duration::from_secs(180);

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, bail};
-
-use crate::{cargo, root};
+use toolbox::{cargo, root};
 
 /// Which store to run.
 #[derive(Debug, clap::Args)]
@@ -47,7 +46,9 @@ pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()>
         rest.remove(at);
         release = true;
     }
-    let mut binary = Command::new(build_server_binary(&root, &lab, release)?);
+    let mut options = vec!["-p", "stores", "--features", &lab];
+    options.extend(release.then_some("--release"));
+    let mut binary = Command::new(build_binary(&root, &options)?);
     binary.arg("--data").arg(root.join("cluster-data").join(&lab));
     exec(binary.args(rest))
 }
@@ -75,7 +76,8 @@ fn cluster_labs(root: &Path) -> Vec<String> {
     labs
 }
 
-fn build_server_binary(root: &Path, lab: &str, release: bool) -> Result<PathBuf> {
+/// Builds the one binary that these options of Cargo select, and returns its path.
+pub(super) fn build_binary(root: &Path, options: &[&str]) -> Result<PathBuf> {
     #[derive(serde::Deserialize)]
     struct CargoMessage {
         executable: Option<PathBuf>,
@@ -83,11 +85,10 @@ fn build_server_binary(root: &Path, lab: &str, release: bool) -> Result<PathBuf>
 
     let mut command = cargo::command("build");
     command.arg("--manifest-path").arg(root.join("Cargo.toml"));
-    command.args(["-p", "stores", "--features", lab, "--message-format=json-render-diagnostics"]);
-    command.args(release.then_some("--release"));
+    command.args(options).arg("--message-format=json-render-diagnostics");
     command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
     let messages = cargo::output(&mut command, false)?;
     let binary =
         messages.lines().find_map(|line| cargo::parse::<CargoMessage>(line).ok()?.executable);
-    binary.with_context(|| format!("Cargo has built no binary for {lab}"))
+    binary.with_context(|| format!("Cargo has built no binary for {}", options.join(" ")))
 }

@@ -1,5 +1,4 @@
-//! Reads, checks and packs a student's code. `lab submit` needs only this module, so a student's
-//! workspace can omit the grader.
+//! Reads, checks and packs a student's code. `lab submit` and the grader share this module.
 //!
 //! | file | contents |
 //! |---|---|
@@ -8,10 +7,10 @@
 //! | `letter_case` | names of files that work only on macOS and Windows |
 //! | `restrictions` | what a student's code may use |
 
-pub(super) mod archive;
+pub mod archive;
 mod letter_case;
-pub(super) mod restrictions;
-pub(super) mod submission;
-pub(super) mod submit;
+pub mod restrictions;
+pub mod submission;
+pub mod submit;
 
 pub(super) use submit::run as submit;

@@ -12,18 +12,18 @@ use indicatif::ProgressBar;
 use printing::{error_line, escaped_lines, escaped_name};
 use record::FailureKind;
 use record::code::sources;
+use toolbox::cargo::{self, BuildDirs};
+use toolbox::past_runs::{TestHistory, store};
+use toolbox::plural::pluralize;
+use toolbox::runner::results::Results;
+use toolbox::runner::stop::StopFlag;
+use toolbox::runner::workspace::{Test, Workspace};
+use toolbox::runner::{Clock, RunMode, Runner, Seeds, replay};
+use toolbox::{root, stdout};
 
 use super::Exit;
 use super::progress::{Progress, Step, UnprovenFix};
 use super::torture::{Suite, SuiteKind};
-use crate::cargo::{self, BuildDirs};
-use crate::past_runs::{TestHistory, store};
-use crate::plural::pluralize;
-use crate::runner::results::Results;
-use crate::runner::stop::StopFlag;
-use crate::runner::workspace::{Test, Workspace};
-use crate::runner::{Clock, RunMode, Runner, Seeds, replay};
-use crate::{root, stdout};
 
 /// The time limit of a test. The tester itself ends most tests that hang much sooner.
 const TIMEOUT: Duration = Duration::from_secs(180);

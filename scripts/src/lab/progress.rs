@@ -17,20 +17,20 @@ mod tests;
 use std::path::Path;
 
 use anyhow::{Error, Result};
+use catalog::course::USUAL_YEAR;
+use catalog::edition::Edition;
 use handout::contents::Handout;
-use handout::course::USUAL_YEAR;
-use handout::edition::Edition;
 use handout::record::Record;
 use record::batch::Batch;
 use record::code::Present;
 use record::name;
+use toolbox::cargo::{self, BuildDirs};
+use toolbox::past_runs::{self, TestHistory};
+use toolbox::runner::names::{is_required_torture, needs_real_clock};
+use toolbox::runner::workspace::Test;
+use toolbox::{root, stdout};
 
 use super::torture::{SkipList, Suite, SuiteKind};
-use crate::cargo::{self, BuildDirs};
-use crate::past_runs::{self, TestHistory};
-use crate::runner::names::{is_required_torture, needs_real_clock};
-use crate::runner::workspace::Test;
-use crate::{root, stdout};
 pub(super) use next_step::{Step, UnprovenFix};
 use part::{Part, first_parts, parts_of};
 
@@ -121,7 +121,7 @@ impl Progress {
         let mut parts = edition.parts_and_helpers(lab);
         let unfinished = parts.find(|part| part.has_credit() && !is_finished(part.filter()));
         let mut torture = Suite::new(SuiteKind::Torture, lab, package);
-        for path in handout::sources::tests_in(&root.join(package).join("tests")) {
+        for path in catalog::sources::tests_in(&root.join(package).join("tests")) {
             let test = name::leaf(&path);
             let is_required =
                 is_required_torture(&Test::new(package, &path)) && !path.starts_with("mine::");

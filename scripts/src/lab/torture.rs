@@ -5,10 +5,9 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use handout::course::Lab;
+use catalog::course::Lab;
 use printing::escaped_name;
-
-use crate::past_runs::TestHistory;
+use toolbox::past_runs::TestHistory;
 
 /// The file in Cargo's target folder that has a line for each skipped test.
 const SKIP_LIST_FILE: &str = "lab-skipped";

@@ -3,8 +3,7 @@
 
 use anyhow::{Error, Result};
 use handout::update::from_class::{self, Request};
-
-use crate::{root, stdout};
+use toolbox::{root, stdout};
 
 /// What to take.
 #[derive(Debug, clap::Args)]

@@ -6,10 +6,9 @@ use std::process::{Command, ExitStatus};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
-
-use crate::files;
-use crate::runner::process::Process;
-use crate::runner::stop::StopFlag;
+use toolbox::files;
+use toolbox::runner::process::Process;
+use toolbox::runner::stop::StopFlag;
 
 /// How often the server checks for Ctrl-C.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(50);

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, bail};
 use printing::escaped_name;
 use record::scenario::{EXTENSION, FOLDER, OWN_FOLDER};
+use toolbox::root;
 
 use super::player::find_lab;
-use crate::root;
 
 /// Returns the name and the path of each scenario of the lab in this folder.
 pub(super) fn scenarios(lab_folder: &Path) -> Vec<(String, PathBuf)> {

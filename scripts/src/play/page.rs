@@ -11,7 +11,7 @@ use super::run::Run;
 use super::search::REFUSALS_COMMENT;
 
 /// The start tag of a page's data. Everything outside this element is equal in all recordings.
-pub(crate) const DATA_ELEMENT: &str = r#"<script id="start" type="application/json">"#;
+pub const DATA_ELEMENT: &str = r#"<script id="start" type="application/json">"#;
 
 /// The modules of both pages. Each comes after those that it imports.
 const SHARED_MODULES: [&str; 10] = [

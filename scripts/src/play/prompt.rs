@@ -12,12 +12,12 @@ use record::scenario;
 use rustyline::error::ReadlineError;
 use rustyline::history::DefaultHistory;
 use rustyline::{CompletionType, Config, Editor};
+use toolbox::files;
 
 use super::completion::Completion;
 use super::player::Player;
 use super::run::Run;
 use super::{MAX_FILE_BYTES, Scenario, print};
-use crate::files;
 
 /// The syntax and help text of the commands that only the prompt has.
 const BUILTINS: [(&str, &str); 5] = [

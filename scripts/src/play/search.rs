@@ -20,15 +20,15 @@ use printing::escaped_name;
 use record::FailureKind;
 use record::replay::Replay;
 use record::search::{ALLOW_REFUSALS, End, Question};
+use toolbox::plural::pluralize;
+use toolbox::runner::stop::StopFlag;
+use toolbox::{cargo, files, root};
 
+use super::options::{Play, Search};
 use super::player::Player;
 use super::shrink::{Repro, shrink};
 use super::worker::{Script, Worker};
 use super::{Scenario, print, web};
-use crate::plural::pluralize;
-use crate::runner::stop::StopFlag;
-use crate::shared_options::{Play, Search};
-use crate::{cargo, files, root};
 
 /// The comment after `allow refusals`. It also marks a script whose first comments quote a report,
 /// which a recording omits. Saved files contain this text, so do not reword it.

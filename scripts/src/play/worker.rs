@@ -78,7 +78,7 @@ impl<'a> Worker<'a> {
                     let status = process.child.wait()?;
                     // Ctrl-C still reaches a new process until it has its own process group.
                     // Like a run that takes too long, this one has no verdict.
-                    if script.servers == 0 && crate::platform::is_ended_by_user(status) {
+                    if script.servers == 0 && toolbox::platform::is_ended_by_user(status) {
                         break End::Flooded;
                     } else if script.servers == 0 {
                         bail!("the test binary ended ({status}); try `cargo test -p {package}`");
@@ -118,7 +118,7 @@ impl Process {
         command.env(SERVE, "1").env_remove("RUST_BACKTRACE").env_remove("LAB_BACKTRACE");
         command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
         // The search would mistake an exit by Ctrl-C for a failure.
-        crate::platform::shield_from_ctrl_c(&mut command);
+        toolbox::platform::shield_from_ctrl_c(&mut command);
         let mut child = command.spawn().context("cannot start the test binary")?;
         let mut output = BufReader::new(child.stderr.take().expect("the output is a pipe"));
         let (sender, answers) = mpsc::channel();

@@ -44,8 +44,6 @@ fn every_program_names_the_workspace_around_the_current_folder() {
         (env!("CARGO_BIN_EXE_dstest"), "2A", "has no labs"),
         (env!("CARGO_BIN_EXE_test-mr"), "quiet", "has no lab mapreduce"),
         (env!("CARGO_BIN_EXE_test-mr-many"), "1", "has no lab mapreduce"),
-        (env!("CARGO_BIN_EXE_bughunt"), "--check", "bugs: No such file"),
-        (env!("CARGO_BIN_EXE_handbook"), "raft-2a", "has no handbook"),
     ] {
         let output = run(Command::new(program).arg(argument).current_dir(sandbox.path("below")));
         let lines: Vec<&str> = output.stderr.lines().collect();

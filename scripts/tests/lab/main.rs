@@ -1,12 +1,11 @@
-//! Runs `lab` as a process, on this repository. The tests that grade code are in
-//! `../workspaces`.
+//! Runs `lab` as a process, on this repository.
 
 #[path = "../releases/compare.rs"]
 mod compare;
 mod invalid_input;
-mod overwrite_guard;
 mod progress;
 mod releases;
+mod staff;
 mod update;
 mod web;
 

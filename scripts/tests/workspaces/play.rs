@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::LazyLock;
 
+use catalog::edition::Edition;
 use handout::contents::Handout;
-use handout::edition::Edition;
 
 use crate::repo_root;
 

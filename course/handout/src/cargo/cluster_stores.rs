@@ -2,11 +2,11 @@
 
 use std::path::Path;
 
+use catalog::course::Lab;
 use toml_edit::value;
 
-use crate::catalog::course::Lab;
-use crate::catalog::lab_selection::Handout;
 use crate::files::manifest;
+use crate::lab_selection::Handout;
 
 /// The folder of the package in a workspace.
 pub(crate) const PACKAGE_DIR: &str = "kit/stores";

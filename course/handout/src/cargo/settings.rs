@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
+use catalog::course::Lab;
 use toml_edit::{ArrayOfTables, DocumentMut, InlineTable, Item as TomlItem, Table, Value, value};
 
 use crate::cargo::facades;
-use crate::catalog::course::Lab;
 use crate::files::item::Item;
 use crate::files::{checkout, manifest};
 
@@ -16,21 +16,26 @@ pub(crate) const EDITOR_SETTINGS: &str = ".vscode/settings.json";
 /// The file that ripgrep, VS Code and Helix read before a search.
 const IGNORE_FILE: &str = ".ignore";
 
-/// The aliases of the tools that need the whole kit.
-const KIT_ONLY_ALIASES: [&str; 3] = ["bughunt", "handbook", "handout"];
+/// The files in `scripts` that only the staff needs. Cargo's aliases have the same names.
+pub(crate) const STAFF_SCRIPTS: [&str; 6] =
+    ["bughunt", "handbook", "handout", "mr-on-spark", "mr_on_spark.py", "points.toml"];
 
 /// The lints that forbid `println!` and similar macros in the kit.
 const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 
 /// The packages in the `dev` profile that a workspace lacks. Cargo would warn about them.
-const ABSENT_PACKAGES: [&str; 8] = [
+const ABSENT_PACKAGES: [&str; 12] = [
     "csv",
     "labstd-conformance",
     "libyaml-rs",
     "plain-tests",
+    "procfs",
+    "procfs-core",
     "pulldown-cmark",
     "quorum",
+    "staff",
     "stores",
+    "unicode-normalization",
     "yaml_serde",
 ];
 
@@ -87,10 +92,7 @@ pub(crate) fn adapt_root_manifest(workspace: &mut DocumentMut) {
 pub(crate) fn cargo_config(kit: &Path) -> Result<Item, String> {
     let mut configuration = manifest::read(&kit.join(CARGO_CONFIG))?;
     let aliases = &mut configuration["alias"];
-    KIT_ONLY_ALIASES.iter().for_each(|tool| manifest::remove_key(aliases, tool));
-    // Students do not grade. Without the grader, `lab` shares its build with dstest.
-    let lab = aliases["lab"].as_str().unwrap_or_default();
-    aliases["lab"] = value(lab.replace("--features grade", "--features lab"));
+    STAFF_SCRIPTS.iter().for_each(|tool| manifest::remove_key(aliases, tool));
     let contents = configuration.to_string().into_bytes();
     Ok(Item { path: CARGO_CONFIG.into(), contents, is_students: true, is_program: false })
 }

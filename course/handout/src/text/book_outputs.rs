@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::catalog::course::leaf;
-use crate::catalog::edition::is_of_other_years;
-use crate::catalog::sources;
+use catalog::course::leaf;
+use catalog::edition::is_of_other_years;
+use catalog::sources;
+
 use crate::files::item::Item;
 use crate::files::links;
 

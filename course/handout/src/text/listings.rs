@@ -2,11 +2,12 @@
 
 use std::path::Path;
 
-use crate::catalog::course::{COURSE, Part};
-use crate::catalog::edition::Edition;
-use crate::catalog::lab_selection::Handout;
+use catalog::course::{COURSE, Part};
+use catalog::edition::Edition;
+
 use crate::files::item::Item;
 use crate::files::originals::README;
+use crate::lab_selection::Handout;
 use crate::text::year_names::{ModuleMap, Translator};
 
 /// Replaces the placeholders in the README or the workflow.

@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::catalog::course::leaf;
-use crate::catalog::edition::is_of_other_years;
-use crate::catalog::sources;
+use catalog::course::leaf;
+use catalog::edition::is_of_other_years;
+use catalog::sources;
 
 /// The reason has no comma, because [`sources::tests_of`] splits at commas.
 const IGNORE_ATTR: &str = r#"#[ignore = "a test of other years: name it to run it"] "#;

@@ -2,8 +2,9 @@
 //!
 //! Markers are HTML comments, so rendered pages hide them. The crate documentation lists them.
 
-use crate::catalog::course::{COURSE, Lab, includes_year, split};
-use crate::catalog::lab_selection::Handout;
+use catalog::course::{COURSE, Lab, includes_year, split};
+
+use crate::lab_selection::Handout;
 use crate::text::year_names::{ModuleMap, Translator};
 
 /// Crate documentation may contain markers too.
@@ -152,7 +153,7 @@ fn find_lab(package: &str) -> Result<&'static Lab, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::catalog::edition::Edition;
+    use catalog::edition::Edition;
 
     fn adapt_to_year(year: u16, text: &str) -> Result<String, String> {
         let edition = Edition::of(year).unwrap();

@@ -4,8 +4,8 @@
 
 use std::collections::HashMap;
 
-use crate::catalog::course::{Lab, leaf, split};
-use crate::catalog::edition::Edition;
+use catalog::course::{Lab, leaf, split};
+use catalog::edition::Edition;
 
 /// The module of each test, by its lab and its name in this repository.
 pub(crate) type ModuleMap = HashMap<(&'static str, String), String>;

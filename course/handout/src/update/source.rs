@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use crate::catalog::lab_selection::Handout;
 use crate::files::item::Item;
 use crate::files::{checkout, git};
+use crate::lab_selection::Handout;
 use crate::workspace::contents::LOCK;
 use crate::workspace::create::prune_lockfile;
 use crate::workspace::record::Record;

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
+use catalog::course::Lab;
 use toml_edit::{Document, Item as TomlItem, Table};
 
 use crate::cargo::facades;
-use crate::catalog::course::Lab;
 use crate::files::{checkout, git, manifest};
 
 /// The folder with a subfolder of hidden tests for each lab.
@@ -125,9 +125,9 @@ mod tests {
     use std::fs;
 
     use super::*;
-    use crate::catalog::edition::Edition;
     use crate::files::links;
     use crate::workspace::contents::{Handout, Item};
+    use catalog::edition::Edition;
 
     #[test]
     fn students_get_the_allowed_crates_and_no_secrets() {

@@ -4,18 +4,18 @@
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
+use catalog::course::{FOLDERS_OF_YEARS, Lab, includes_year};
 use toml_edit::Table;
 
 use crate::cargo::manifest_gen::MR_TESTER;
 use crate::cargo::{cluster_stores, facades, lints, manifest_gen, settings};
-use crate::catalog::course::{FOLDERS_OF_YEARS, Lab, includes_year};
-pub use crate::catalog::lab_selection::Handout;
-use crate::catalog::sources;
 pub use crate::files::item::Item;
 use crate::files::{checkout, git, item, links, manifest, originals};
+pub use crate::lab_selection::Handout;
 use crate::text::year_names::{ModuleMap, Translator};
 use crate::text::{book_outputs, listings, other_year_tests, page_markers, strip};
 use crate::workspace::class;
+use catalog::sources;
 
 /// The kit's top-level files that a handout also contains.
 const ROOT_FILES: [&str; 7] = [
@@ -32,7 +32,8 @@ const ROOT_FILES: [&str; 7] = [
 pub(crate) const KIT_DIR: &str = "kit";
 
 /// The packages under [`KIT_DIR`] that students get, without their tests.
-const KIT_PACKAGES: [&str; 16] = [
+const KIT_PACKAGES: [&str; 17] = [
+    "catalog",
     "cli",
     "cluster",
     "handout",
@@ -51,8 +52,8 @@ const KIT_PACKAGES: [&str; 16] = [
     "timeline",
 ];
 
-/// The top-level packages that every lab needs.
-const ROOT_PACKAGES: [&str; 2] = ["labrpc", "scripts"];
+/// The packages outside [`KIT_DIR`] that every lab needs.
+const ROOT_PACKAGES: [&str; 3] = ["labrpc", "scripts", "scripts/toolbox"];
 
 const MR_APPS: &str = "mrapps";
 
@@ -72,10 +73,6 @@ const STUDENT_DOCS: [&str; 8] = [
 ];
 
 const BOOK_DIR: &str = "book";
-
-/// The tools that need the whole kit, so a handout omits them.
-const KIT_ONLY_TOOLS: [&str; 6] =
-    ["bughunt", "handbook", "handout", "mr-on-spark", "mr_on_spark.py", "points.toml"];
 
 /// The attribute of a test module that needs the reference solution's sources.
 const FIXTURES_ATTR: &str = "#[cfg(feature = \"fixtures\")]
@@ -263,7 +260,7 @@ impl Handout {
             }
             [BOOK_DIR, ..] => given(true),
             ["scripts", "test-mr" | "test-mr-many"] => given(self.has_lab("mapreduce")),
-            ["scripts", name] => given(!KIT_ONLY_TOOLS.contains(&name)),
+            ["scripts", name] => given(!settings::STAFF_SCRIPTS.contains(&name)),
             ["stores", ref path @ ..] => in_kit(cluster_stores::has_file(self, path)),
             ["labstd", "conformance", ..] => None,
             [MR_TESTER | MR_TESTER_COMPAT, ..] => {
@@ -340,13 +337,9 @@ impl Handout {
             return Ok(if path == Path::new("README.md") || path.starts_with(".github") {
                 listings::fill_template(self, &text)
             } else if is_manifest {
-                let mut manifest = manifest::parse(path, &text)?;
-                if path.starts_with("scripts") {
-                    strip::strip_scripts_manifest(&mut manifest);
-                }
-                manifest_gen::without_tests(manifest)
+                manifest_gen::without_tests(manifest::parse(path, &text)?)
             } else if path.extension() == Some("rs".as_ref()) {
-                strip::strip_source(path, &text)
+                strip::strip_source(&text)
             } else {
                 text
             });

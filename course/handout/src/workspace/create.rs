@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use crate::cargo::settings;
-use crate::catalog::lab_selection::Handout;
 use crate::files::{failed, git};
+use crate::lab_selection::Handout;
 use crate::text::walkthroughs;
 use crate::workspace::record::Record;
 

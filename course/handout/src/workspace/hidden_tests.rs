@@ -3,8 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use catalog::course::Lab;
+
 use crate::cargo::{lints, settings};
-use crate::catalog::course::Lab;
 use crate::files::{checkout, failed, git, links};
 use crate::workspace::class::{HIDDEN, HIDDEN_MODULE};
 use crate::workspace::contents::{Handout, Item};

@@ -4,18 +4,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use catalog::edition::Edition;
 use serde::de::DeserializeOwned;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 use serde_json::{Map, Value};
 
-use crate::catalog::edition::Edition;
-use crate::catalog::lab_selection::Handout;
 use crate::files::item::Item;
 use crate::files::originals::README;
 use crate::files::{checkout, git, links};
+use crate::lab_selection::Handout;
 
 /// The name of the file.
-pub const NAME: &str = ".handout.json";
+pub const NAME: &str = catalog::RECORD_FILE;
 
 /// The latest version of the file format.
 const FORMAT_VERSION: u32 = 1;

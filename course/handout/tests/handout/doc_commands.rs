@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use catalog::course::{COURSE, Part, leaf, split};
+use catalog::edition::Edition;
+use catalog::sources::tests_of;
 use handout::contents::Handout;
-use handout::course::{COURSE, Part, leaf, split};
-use handout::edition::Edition;
 use handout::links::resolve;
-use handout::sources::tests_of;
 
 use crate::support::repo_root;
 

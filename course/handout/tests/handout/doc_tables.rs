@@ -1,7 +1,7 @@
 //! Checks that the tables in the docs match `course.toml`. A failure prints the correct table.
 
-use handout::course::{COURSE, Lab, leaf};
-use handout::edition::Edition;
+use catalog::course::{COURSE, Lab, leaf};
+use catalog::edition::Edition;
 
 use crate::support::{handout_output, repo_root};
 

@@ -44,10 +44,10 @@ fn a_workspace_has_the_tools_but_no_maintainer_files() {
     for name in ["bugs", "benches", "plain", "starter", "rsm", "raft/tests/raft/broken.rs"] {
         assert!(!workspace.has(name), "{name}");
     }
-    for name in ["bughunt.rs", "bin/handbook.rs", "lab/grader", "runner/names/tests.rs"] {
-        assert!(repo_root().join("scripts/src").join(name).exists(), "{name}");
-        assert!(!workspace.has(&format!("scripts/src/{name}")), "{name}");
+    for name in ["course/staff", "scripts/bughunt", "scripts/toolbox/src/runner/names/tests.rs"] {
+        assert!(repo_root().join(name).exists() && !workspace.has(name), "{name}");
     }
+    assert!(!workspace.has("kit/staff") && !workspace.has("staff"));
     assert!(!workspace.read("kit/labrt/src/backtrace.rs").contains("#[test]"));
     for manifest in ["scripts/Cargo.toml", "kit/porcupine/Cargo.toml"] {
         assert!(!workspace.read(manifest).contains("[[test]]"), "{manifest} names a missing test");

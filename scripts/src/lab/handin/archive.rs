@@ -20,7 +20,7 @@ const MAX_STREAM_BYTES: u64 = 2 << 30;
 const EXTENSIONS: [&str; 4] = [".tar.gz", ".tgz", ".tar", ".zip"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(in crate::lab) enum Kind {
+pub(crate) enum Kind {
     Folder,
     File,
     /// A link could lead to a file of the instructor, and a named pipe would wait forever.
@@ -28,21 +28,20 @@ pub(in crate::lab) enum Kind {
 }
 
 /// Returns the contents of a file, or `None` if it has more than this number of bytes.
-pub(in crate::lab) type ReadContents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
+pub(crate) type ReadContents<'a> = &'a mut dyn FnMut(u64) -> io::Result<Option<Vec<u8>>>;
 
 /// Called with the relative path, kind and contents of each entry.
-pub(in crate::lab) type Visitor<'a> =
-    &'a mut dyn FnMut(&Path, Kind, ReadContents<'_>) -> io::Result<()>;
+pub(crate) type Visitor<'a> = &'a mut dyn FnMut(&Path, Kind, ReadContents<'_>) -> io::Result<()>;
 
 /// Returns the name of an archive without its extension, and `None` for other names.
-pub(in crate::lab) fn stem(name: &str) -> Option<&str> {
+pub fn stem(name: &str) -> Option<&str> {
     let lower = name.to_ascii_lowercase();
     EXTENSIONS.iter().find_map(|end| lower.strip_suffix(end)).map(|stem| &name[..stem.len()])
 }
 
 /// Visits the entries of a folder in the order of their names. `prune` gets the path of a folder
 /// with its entries, and removes those that do not matter.
-pub(in crate::lab) fn walk_folder(
+pub(crate) fn walk_folder(
     top: &Path,
     prune: &dyn Fn(&Path, &mut Vec<PathBuf>),
     visit: Visitor<'_>,
@@ -70,7 +69,7 @@ pub(in crate::lab) fn walk_folder(
 }
 
 /// Visits the entries of an archive. Detects the format by content, because people rename files.
-pub(in crate::lab) fn walk(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
+pub(crate) fn walk(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result<()> {
     let mut start = Vec::new();
     (&mut file).take(512).read_to_end(&mut start)?;
     file.rewind()?;
@@ -83,7 +82,7 @@ pub(in crate::lab) fn walk(mut file: impl Read + Seek, visit: Visitor<'_>) -> io
 }
 
 /// Writes the files of an archive into an empty folder.
-pub(in crate::lab) fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
+pub fn unpack(file: impl Read + Seek, folder: &Path) -> io::Result<()> {
     let mut bytes_left = MAX_STREAM_BYTES;
     walk(file, &mut |path, kind, contents| {
         let destination = folder.join(path);
@@ -185,7 +184,7 @@ fn error_with_path(path: &Path, error: &io::Error) -> io::Error {
 }
 
 /// Returns a zip archive with these files. The same files give the same bytes.
-pub(in crate::lab) fn zip(items: &[Item]) -> Vec<u8> {
+pub fn zip(items: &[Item]) -> Vec<u8> {
     let write = || {
         let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
         for Item { path, contents, is_program, .. } in items {

@@ -18,7 +18,7 @@ const UNKNOWN_CRATE_MESSAGES: [&str; 3] =
 
 /// Writes a workspace with the files of a handout and a student's code for these labs. A lab
 /// without code keeps its skeleton. Returns the files.
-pub(in crate::lab) fn write_workspace(
+pub fn write_workspace(
     folder: &Path,
     handout: &[Item],
     code: &Submission,
@@ -44,7 +44,8 @@ pub(in crate::lab) fn write_workspace(
     Ok(items)
 }
 
-pub(in crate::lab) fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String> {
+/// Returns the dependencies that the handout gives to a lab.
+pub fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String> {
     let path = Path::new(lab).join("Cargo.toml");
     let manifest = handout.iter().find(|item| item.path == path);
     manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
@@ -52,7 +53,7 @@ pub(in crate::lab) fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String>
 
 /// Returns the first line of the report about a lab that does not compile. It names the rule that
 /// the code may have broken.
-pub(in crate::lab) fn error_headline(handout: &[Item], lab: &str, messages: &str) -> String {
+pub fn error_headline(handout: &[Item], lab: &str, messages: &str) -> String {
     let rule = if messages.contains("forbid(unsafe_code)") && messages.contains("`unsafe") {
         "; the code must not be unsafe".to_owned()
     } else if UNKNOWN_CRATE_MESSAGES.iter().any(|text| messages.contains(text)) {

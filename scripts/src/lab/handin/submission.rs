@@ -7,11 +7,11 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use anyhow::{Result, anyhow, bail};
+use catalog::course::COURSE;
+use handout::record;
 
 use super::archive::{self, Kind, ReadContents, Visitor};
 use super::letter_case;
-use handout::course::COURSE;
-use handout::record;
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
 
@@ -30,15 +30,15 @@ static LAB_FOLDERS: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
 
 /// The code of a student.
 #[derive(Debug, Default)]
-pub(in crate::lab) struct Submission {
+pub struct Submission {
     /// The year of its workspace.
-    pub(in crate::lab) year: Option<u16>,
+    pub year: Option<u16>,
     /// The folders of the labs that it has.
-    pub(in crate::lab) labs: BTreeSet<String>,
+    pub labs: BTreeSet<String>,
     /// The source files, with paths such as `raft/src/lib.rs`.
-    pub(in crate::lab) files: BTreeMap<PathBuf, Vec<u8>>,
+    pub files: BTreeMap<PathBuf, Vec<u8>>,
     /// The files in the `src` folders that do not count, each with the reason.
-    pub(in crate::lab) left_out: BTreeMap<PathBuf, &'static str>,
+    pub left_out: BTreeMap<PathBuf, &'static str>,
 }
 
 /// Collects the source files while visiting the entries of a submission.
@@ -56,7 +56,7 @@ struct Scanner {
 
 impl Submission {
     /// Reads a folder or an archive. The error says why it cannot be graded.
-    pub(in crate::lab) fn open(path: &Path) -> Result<Self> {
+    pub fn open(path: &Path) -> Result<Self> {
         let entries = |visit: Visitor<'_>| match path.metadata()? {
             data if data.is_dir() => {
                 archive::walk_folder(path, &|at, all| prune_non_source(path, at, all), visit)
@@ -86,7 +86,7 @@ impl Submission {
     }
 
     /// Returns a line about the files that do not count.
-    pub(in crate::lab) fn warning(&self) -> Option<String> {
+    pub fn warning(&self) -> Option<String> {
         let shown =
             |(path, why): (&PathBuf, _)| format!("{} ({why})", printing::escaped_name(path));
         let mut names: Vec<String> =
@@ -97,7 +97,7 @@ impl Submission {
     }
 
     /// Returns why the code of a lab is incomplete. It may compile all the same.
-    pub(in crate::lab) fn packing_defect(&self, lab: &str) -> Option<String> {
+    pub fn packing_defect(&self, lab: &str) -> Option<String> {
         let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);
         if let Some((path, why)) = self.left_out.iter().find(|(path, _)| is_code(path)) {
             return Some(format!("{} is left out: {why}", printing::escaped_name(path)));
@@ -195,7 +195,7 @@ fn split_at_lab(path: &Path) -> (PathBuf, Option<(String, PathBuf)>) {
 }
 
 /// Returns whether a folder has the name of a lab, and its `src`.
-pub(in crate::lab) fn is_lab(folder: &Path) -> bool {
+pub fn is_lab(folder: &Path) -> bool {
     let name = Path::new(folder.file_name().unwrap_or_default());
     let is_source = |inside: &Path| split_at_lab(&name.join(inside)).1.is_some();
     let entries = || fs::read_dir(folder).into_iter().flatten().flatten();
@@ -232,13 +232,13 @@ fn is_rust(path: &Path) -> bool {
 }
 
 #[cfg(test)]
-pub(in crate::lab) mod tests {
+mod tests {
     use std::io::Write;
 
     use super::*;
     use handout::contents::Item;
 
-    pub(in crate::lab) fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
+    fn items(files: &[(&str, &[u8])]) -> Vec<Item> {
         let item = |&(path, contents): &(&str, &[u8])| Item {
             path: path.into(),
             contents: contents.to_vec(),

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, Error, Result, anyhow, bail};
+use catalog::course::{Lab, Part};
+use handout::contents::{Handout, Item, LOCK};
+use handout::record::{self, Record};
+use handout::{checkout, facades, originals};
+use toolbox::files::error_context;
+use toolbox::{cargo, root, stdout};
 
 use super::submission::Submission;
 use super::{archive, letter_case, restrictions};
-use crate::files::error_context;
-use crate::{cargo, root, stdout};
-use handout::contents::{Handout, Item, LOCK};
-use handout::course::{Lab, Part};
-use handout::record::{self, Record};
-use handout::{checkout, facades, originals};
 
 /// What follows the part or the lab in the name of an archive.
 const ARCHIVE_SUFFIX: &str = "-handin";
 
 /// Runs `lab submit`.
-pub(in crate::lab) fn run(name: &str) -> Result<()> {
+pub(crate) fn run(name: &str) -> Result<()> {
     let root = root::find()?.folder;
     let record = Record::read(&root).map_err(Error::msg)?;
     let handout = record.handout().map_err(Error::msg)?;
@@ -35,11 +35,10 @@ pub(in crate::lab) fn run(name: &str) -> Result<()> {
 }
 
 /// Returns whether this is a name from `lab submit`, possibly with a browser's copy suffix.
-#[cfg(feature = "grade")]
-pub(in crate::lab) fn is_default_archive_name(stem: &str) -> bool {
+pub fn is_default_archive_name(stem: &str) -> bool {
     let Some((title, copy)) = stem.split_once(ARCHIVE_SUFFIX) else { return false };
     let is_part = title.strip_prefix("lab").is_some_and(|tag| tag.len() <= 2);
-    let is_lab = handout::course::COURSE.editions.iter().any(|year| year.lab(title).is_ok());
+    let is_lab = catalog::course::COURSE.editions.iter().any(|year| year.lab(title).is_ok());
     let copy = copy.trim_matches([' ', '-', '_', '(', ')']);
     (is_part || is_lab) && copy.len() <= 2 && copy.bytes().all(|byte| byte.is_ascii_digit())
 }
@@ -163,7 +162,7 @@ fn read(path: &Path) -> Result<Vec<u8>> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use handout::edition::Edition;
+    use catalog::edition::Edition;
 
     #[test]
     fn part_and_lab_names_resolve_to_packages() {

@@ -2,16 +2,16 @@
 
 use std::fmt::Write;
 
-use handout::course::Lab;
+use catalog::course::Lab;
 use printing::escaped;
 use record::batch::{Failure, MANY_SEEDS};
 use record::warning::WarnedRuns;
 use record::{FailureKind, name};
+use toolbox::past_runs::{REAL_TIME_RUNS_FOR_FIX, TestHistory};
+use toolbox::plural::pluralize;
 
 use super::next_step::failures;
 use super::{Part, Progress, Step, Suite, SuiteKind, UnprovenFix, first_parts};
-use crate::past_runs::{REAL_TIME_RUNS_FOR_FIX, TestHistory};
-use crate::plural::pluralize;
 
 /// PowerShell cannot run the launcher scripts, so Windows uses the Cargo aliases.
 const DSTEST_CMD: &str = if cfg!(windows) { "cargo dstest" } else { "scripts/dstest" };

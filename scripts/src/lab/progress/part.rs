@@ -3,13 +3,12 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use catalog::course::{Entry, Lab};
 use handout::contents::Handout;
-use handout::course::{Entry, Lab};
 use record::batch::Batch;
 use record::code::Present;
 use record::name;
-
-use crate::past_runs::TestHistory;
+use toolbox::past_runs::TestHistory;
 
 /// A part of a lab, and the results of its tests.
 pub(in crate::lab) struct Part {
@@ -58,7 +57,7 @@ pub(super) fn parts_of(
         let with_credit = || part.tests.iter().filter(|test| test.has_credit);
         let mut twins = Vec::new();
         if lab.real_time.contains(&part.filter()) {
-            let written = handout::sources::tests_in(&root.join(&package).join("tests"));
+            let written = catalog::sources::tests_in(&root.join(&package).join("tests"));
             for simulated in with_credit().map(|test| name::twin_of(test.name)) {
                 if written.iter().any(|path| name::leaf(path) == simulated) {
                     let own = batches

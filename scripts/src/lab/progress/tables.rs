@@ -5,12 +5,12 @@ use std::fmt::Write;
 
 use record::batch::Batch;
 use record::name;
+use toolbox::go_times;
+use toolbox::past_runs::TestHistory;
+use toolbox::runner::names::is_required_torture;
+use toolbox::runner::workspace::Test;
 
 use super::{Part, Progress};
-use crate::go_times;
-use crate::past_runs::TestHistory;
-use crate::runner::names::is_required_torture;
-use crate::runner::workspace::Test;
 
 pub(super) fn status_table(progress: &Progress) -> String {
     let mut text =

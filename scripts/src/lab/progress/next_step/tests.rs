@@ -5,14 +5,14 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::Path;
 use std::time::{Duration, UNIX_EPOCH};
 
+use catalog::edition::Edition;
 use handout::contents::Handout;
-use handout::edition::Edition;
 use record::batch::{Batch, Failure};
 use record::code::Present;
+use toolbox::past_runs::example_batch;
 
 use super::{Progress, Step};
 use crate::lab::torture::SkipList;
-use crate::past_runs::example_batch;
 
 /// The tests that run at random. `lab next` asks for each once this many of the parts MR, 2A, 2B,
 /// 2C and 2D are finished. No history finishes a part, because each has more tests.

@@ -1,5 +1,0 @@
-//! `lab` with all its commands, see [`scripts::lab`].
-
-fn main() -> std::process::ExitCode {
-    scripts::lab::main()
-}

@@ -1,0 +1,81 @@
+//! What the runner needs in order to run untrusted code. The sandbox itself is the grader's.
+
+use std::io::{self, Read};
+use std::path::Path;
+use std::process::{Command, ExitStatus};
+use std::sync::mpsc::{Receiver, channel};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use super::process::Process;
+
+/// Truncated output keeps this many bytes of its start, and at least as many of its end.
+const HEAD_TAIL_BYTES: usize = 64 << 10;
+
+/// The message for a process that was killed from outside the sandbox.
+pub const KILLED_MESSAGE: &str = "was killed by the system, which may have run out of memory";
+
+/// Limits and isolates a program.
+pub trait Confinement: std::fmt::Debug + Send + Sync {
+    /// Returns a command that runs `inner` in the sandbox, and lets it write the file `report`.
+    fn confine(&self, inner: &Command, report: &Path) -> io::Result<Command>;
+
+    /// Returns which limit a running program has exceeded.
+    fn exceeded_limit(&self, process: &Process) -> Option<String>;
+
+    /// Describes the limit for which the OS killed a program. `status` is from `inner_status`.
+    fn kill_reason(&self, status: ExitStatus) -> Option<String>;
+
+    /// Returns the status of the program inside the sandbox.
+    fn inner_status(&self, status: ExitStatus) -> ExitStatus;
+}
+
+/// Returns whether a message shows that the host lacked resources that the limits allow.
+pub fn is_resource_shortage(line: &str) -> bool {
+    let texts = [
+        KILLED_MESSAGE,
+        "bwrap: ",
+        "Resource temporarily unavailable",
+        "Cannot allocate memory",
+        "LAB_REPORT=",
+    ];
+    texts.iter().any(|text| line.contains(text))
+}
+
+/// Captures a program's output in bounded memory, by truncating its middle.
+#[derive(Debug)]
+pub struct OutputCapture {
+    buffer: Arc<Mutex<Vec<u8>>>,
+    /// Closes at the end of the output.
+    eof: Receiver<()>,
+}
+
+impl OutputCapture {
+    /// Redirects both output streams of a command. Drop the command after spawning it.
+    pub fn attach(command: &mut Command) -> io::Result<Self> {
+        let (mut reader, writer) = io::pipe()?;
+        command.stdout(writer.try_clone()?).stderr(writer);
+        let (buffer, (open, eof)) = (Arc::new(Mutex::new(Vec::new())), channel());
+        let shared = Arc::clone(&buffer);
+        std::thread::Builder::new().spawn(move || {
+            let (_open, mut block) = (open, vec![0; HEAD_TAIL_BYTES]);
+            while let Ok(length @ 1..) = reader.read(&mut block) {
+                let mut buffer = shared.lock().expect("no holder panics");
+                buffer.extend_from_slice(&block[..length]);
+                if buffer.len() > 4 * HEAD_TAIL_BYTES {
+                    let end = buffer.split_off(HEAD_TAIL_BYTES);
+                    buffer.extend_from_slice(b"\n(output is cut here)\n");
+                    buffer.extend_from_slice(&end[end.len() - HEAD_TAIL_BYTES..]);
+                }
+            }
+        })?;
+        Ok(OutputCapture { buffer, eof })
+    }
+
+    /// Returns the output of a program that has ended. Without bubblewrap, a process that has left
+    /// its group may keep the pipe open.
+    pub fn finish(self) -> Vec<u8> {
+        let _ = self.eof.recv_timeout(Duration::from_secs(5));
+        std::mem::take(&mut self.buffer.lock().expect("no holder panics"))
+    }
+}

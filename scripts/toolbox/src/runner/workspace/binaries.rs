@@ -1,0 +1,184 @@
+//! Builds the test binaries of labs, and lists their tests.
+
+use std::io::IsTerminal;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+
+use anyhow::Result;
+use record::code::{Code, Present, built};
+use serde::Deserialize;
+
+use super::metadata::Target;
+use super::{Harness, Lab, Test, Workspace};
+use crate::cargo::{output, parse};
+use crate::runner::environment::{Environments, Variables};
+
+/// A test binary or a program, from a line of `cargo build --message-format=json`.
+#[derive(Debug, Deserialize)]
+pub struct Executable {
+    package_id: String,
+    target: Target,
+    profile: Profile,
+    /// Only Cargo knows this path, because its build folders differ between versions.
+    #[serde(rename = "executable")]
+    pub path: PathBuf,
+}
+
+#[derive(Debug, Deserialize)]
+struct Profile {
+    /// Whether the artifact is a test binary.
+    test: bool,
+}
+
+impl Executable {
+    /// Makes Cargo print JSON to its standard output, and the compiler's errors as usual.
+    pub const MESSAGE_FORMAT: &str = "--message-format=json-render-diagnostics";
+
+    /// Reads Cargo's output. Skips all other lines, such as those about libraries, or those that a
+    /// macro prints while it is compiled.
+    pub fn parse_all(messages: &str) -> Vec<Self> {
+        messages.lines().flat_map(parse).collect()
+    }
+
+    pub fn is_test(&self) -> bool {
+        self.profile.test
+    }
+
+    /// Returns whether both were built from the same target, perhaps with different features.
+    pub fn has_target_of(&self, other: &Self) -> bool {
+        self.package_id == other.package_id && self.target == other.target
+    }
+}
+
+impl Workspace {
+    /// Builds the test binaries of these labs and lists their tests. The compiler's
+    /// messages go to the standard error.
+    pub fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>> {
+        self.tests_with_env(labs, Environments::default)
+    }
+
+    /// Like [`Self::tests`], but builds as little as possible after a patch.
+    pub fn patched_tests(&self, lab: Lab) -> Result<Vec<Test>> {
+        let features = self.metadata()?.options_for_patches(&lab);
+        let manifest = self.manifest.clone();
+        let target = self.target.clone();
+        Workspace { manifest, target, features, release: self.release }.tests(&[lab])
+    }
+
+    /// Like [`Self::tests`], but calls `query_cargo` after the build for the tests' variables.
+    /// Some binaries cannot even start without them.
+    pub(in crate::runner) fn tests_with_env(
+        &self,
+        labs: &[Lab],
+        query_cargo: impl Fn() -> Environments,
+    ) -> Result<Vec<Test>> {
+        // Tools that override the target folder work on copies, and store no results.
+        let own = labs.first().filter(|_| self.target.is_none()).map(|lab| &lab.root);
+        let hash_sources = || {
+            let present = own.map(|root| Present::at(root));
+            Vec::from_iter(
+                present.iter().flat_map(|it| labs.iter().map(|lab| it.code(&lab.code_folders))),
+            )
+        };
+        let before = hash_sources();
+        let mut binaries = self.build_binaries(labs)?;
+        let mut is_stale = own.is_some() && is_build_stale(labs, &binaries);
+        if is_stale {
+            binaries = self.build_binaries(labs)?;
+            // This check also records the new build's hashes, to detect the next restored backup.
+            is_stale = is_build_stale(labs, &binaries);
+        }
+        // If a file changed during the build, we cannot know which version was compiled.
+        let codes = if !is_stale && hash_sources() == before { before } else { Vec::new() };
+        let environments = query_cargo();
+        let mut tests = Vec::new();
+        for (index, target, binary) in binaries {
+            let env_vars = environments.get(&binary).cloned().unwrap_or_default();
+            let code = codes.get(index).cloned().unwrap_or_default();
+            let lab = &labs[index];
+            let build = own.map(|_| Arc::new(built::Timestamps::read(&binary, &lab.code_folders)));
+            for test in list_tests(lab, &target, &binary, env_vars, code)? {
+                tests.push(Test { build: build.clone(), ..test });
+            }
+        }
+        Ok(tests)
+    }
+
+    /// Builds the test binaries. Returns each one with the position of its lab, and its target.
+    fn build_binaries(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
+        let mut binaries = Vec::new();
+        for Executable { package_id, target, profile, path } in self.executables(labs)? {
+            let counts =
+                |lab: &Lab| lab.id == package_id && (lab.has_unit_tests || target.is_test());
+            if profile.test
+                && let Some(index) = labs.iter().position(counts)
+            {
+                binaries.push((index, target, path));
+            }
+        }
+        Ok(binaries)
+    }
+
+    /// Builds the test binaries of these labs, and the programs that their tests may start.
+    pub fn executables(&self, labs: &[Lab]) -> Result<Vec<Executable>> {
+        let mut command = self.build_tests_command(labs);
+        command.arg(Executable::MESSAGE_FORMAT);
+        // On a terminal, let Cargo show the progress of a long build.
+        command.args((!std::io::stderr().is_terminal()).then_some("--quiet"));
+        Ok(Executable::parse_all(&self.output(&mut command)?))
+    }
+}
+
+/// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
+fn is_build_stale(labs: &[Lab], binaries: &[(usize, Target, PathBuf)]) -> bool {
+    let mut missed = Vec::new();
+    for (index, _, binary) in binaries {
+        missed.extend(built::check(binary, &labs[*index].root, &labs[*index].code_folders).missed);
+    }
+    !missed.is_empty()
+}
+
+fn list_tests(
+    lab: &Lab,
+    target: &Target,
+    binary: &Path,
+    env_vars: Variables,
+    code: Code,
+) -> Result<Vec<Test>> {
+    let whole = Test {
+        binary: binary.into(),
+        folder: lab.folder.as_path().into(),
+        env_vars,
+        source_hashes: code,
+        ..Test::new(&lab.package, &target.name)
+    };
+    if lab.custom_harnesses.contains(&(target.toml_table(), target.name.clone())) {
+        return Ok(vec![Test { harness: Harness::Custom(target.toml_table()), ..whole }]);
+    }
+    let paths = |filter: &[&str]| -> Result<Vec<String>> {
+        let mut command = Command::new(binary);
+        command.args(["--list", "--format", "terse"]).args(filter).current_dir(&lab.folder);
+        let lines = output(command.envs(whole.env_vars.iter().cloned()), false)?;
+        Ok(lines.lines().filter_map(|line| line.strip_suffix(": test")).map(Into::into).collect())
+    };
+    let ignored = paths(&["--ignored"])?;
+    let test = |path| Test { is_ignored: ignored.contains(&path), path, ..whole.clone() };
+    Ok(paths(&[])?.into_iter().map(test).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cargo_messages_are_parsed() {
+        let messages = r#"a macro prints
+{"package_id":"r","target":{"kind":["lib"],"name":"r"},"profile":{"test":false},"executable":null}
+{"package_id":"r","target":{"kind":["test"],"name":"r"},"profile":{"test":true},"executable":"/r-1"}
+{"reason":"build-finished","success":true}"#;
+        let [test] = &Executable::parse_all(messages)[..] else { panic!("there is one binary") };
+        assert!(test.is_test() && test.target.is_test());
+        assert_eq!(test.path, Path::new("/r-1"));
+    }
+}
