@@ -23,7 +23,8 @@
 //!    together with the process's status and output. A process stops at
 //!    its first failure; the remaining seeds go back to the scheduler.
 //! 4. For a failed run, `replay` produces the log and the bundle, and `logs` keeps them.
-//!    dstest keeps only the first logs and bundles of each kind of failure.
+//!    dstest keeps only the first logs and bundles of each kind of failure. After that, the tester
+//!    skips its own replay too, which it needs only for the report.
 //! 5. `results` collects the figures and the failures, and writes the JSON file; `table`
 //!    and `junit` write the other output.
 //!
@@ -64,6 +65,7 @@ use catalog::edition::is_of_other_years;
 use colours::Colours;
 use options::{Options, Subcommands};
 use printing::escaped_name;
+use record::code::Present;
 use toolbox::backup::{Writer, has_added_field};
 use toolbox::past_runs::store;
 use toolbox::plural::pluralize;
@@ -115,9 +117,9 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
         Some(manifest) => (manifest.clone(), false),
         None => root::find().map(|root| (root.folder.join("Cargo.toml"), root.contains_cwd))?,
     };
-    let mut workspace = Workspace {
+    let workspace = Workspace {
         manifest,
-        release: false,
+        release: options.release,
         features: options.features.arguments(),
         target: None,
     };
@@ -125,8 +127,7 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     let metadata = workspace.metadata()?;
     let began = SystemTime::now();
     let years = Years::new(metadata.year(), options.year);
-    let is_release = |count| options.is_release(count);
-    let tests = packages::build(&options.tests, years, &mut workspace, &metadata, is_release)?;
+    let tests = packages::build(&options.tests, years, &workspace, &metadata)?;
     let tests =
         without_ignored(options, years, names::select_fuzzy(&options.tests, years, &tests)?)?;
     files.check_writable()?;
@@ -146,6 +147,10 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
         store::save(root, target, began, &tests, &results, None, false);
     }
     print_results(&results, options.timing, options.coverage, colours);
+    let present = Present::at(&metadata.workspace_root);
+    if results.runs() > 0 && tests.iter().any(|test| !present.has_code(&test.source_hashes)) {
+        printing::error_line!("note: these results are for the code before your last change");
+    }
     let status = finish(&results, &files, stop.interrupted());
     match fatal_error {
         Some(error) => bail!("cannot run a test: {error}"),

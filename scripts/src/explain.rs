@@ -61,15 +61,15 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
         bail!("a run in real time cannot be repeated: unset LAB_CLOCK");
     }
     let root = toolbox::root::find()?;
-    let mut workspace =
-        Workspace { features: options.features.arguments(), ..Workspace::at(&root.folder) };
+    let features = options.features.arguments();
+    let workspace = Workspace { features, release: options.release, ..Workspace::at(&root.folder) };
     let metadata = workspace.metadata()?;
     let years = Years::new(metadata.year(), None);
     let names = std::slice::from_ref(&options.test);
     // The sources usually reveal an ambiguous name, which saves building several labs.
     let written = names::select(names, years, &packages::scan_tests(&metadata.labs()));
     reject_ambiguous(&options.test, &written.unwrap_or_default())?;
-    let all = packages::build(names, years, &mut workspace, &metadata, |_| options.release)?;
+    let all = packages::build(names, years, &workspace, &metadata)?;
     let named = names::select_fuzzy(names, years, &all)?;
     reject_ambiguous(&options.test, &named)?;
     files::check_writable(options.json.as_deref())?;

@@ -5,6 +5,8 @@
 
 mod store;
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
@@ -136,8 +138,7 @@ impl Batch {
     }
 
     /// Returns whether this batch passed at least `seeds` seeds on different code than `earlier`.
-    #[doc(hidden)]
-    pub fn outruns(&self, earlier: &Batch, seeds: u64) -> bool {
+    fn outruns(&self, earlier: &Batch, seeds: u64) -> bool {
         self.failed == 0 && self.credited_runs() >= seeds && self.code_differs(earlier)
     }
 
@@ -156,41 +157,46 @@ impl Batch {
         self.outruns(earlier, seeds) || self.code_differs(earlier) && self.seeds_for_fix() >= seeds
     }
 
-    /// Like [`replaces`](Self::replaces), but also keeps the batches of code whose failure is not
-    /// fixed yet. `stored` are all earlier batches of the test, the oldest first.
+    /// Returns for each of `stored` whether this batch [`replaces`](Self::replaces) it, but keeps
+    /// the batches of code whose failure is not fixed yet. `stored` are all earlier batches of the
+    /// test, the oldest first.
     ///
     /// For example, some code passes 99 seeds in one batch and fails one seed in the next. Only
     /// both batches together show that the failure is rare, and that its fix needs many seeds.
-    fn replaces_given_history(&self, earlier: &Batch, stored: &[Batch]) -> bool {
-        if !self.replaces(earlier) {
-            return false;
-        }
-        let mut runs: u64 = 0;
-        let mut has_passed = false;
-        let mut has_failed = false;
-        let mut is_unfixed = false;
-        for batch in stored.iter().filter(|it| !it.code_differs(earlier)) {
-            if self.replaces(batch) {
-                runs = runs.saturating_add(batch.runs);
+    fn replaces_given_history(&self, stored: &[&Batch]) -> Vec<bool> {
+        let mut by_code: BTreeMap<_, CodeSummary> = BTreeMap::new();
+        for batch in stored {
+            let code = by_code.entry(&batch.code).or_default();
+            if batch.code.is_none() {
+                continue;
             }
-            has_passed |= batch.failed < batch.runs;
-            has_failed |= batch.seeds_for_fix() > 0;
-            is_unfixed |= batch.seeds_for_fix() > 0 && !self.outruns(batch, batch.seeds_for_fix());
+            if self.replaces(batch) {
+                code.replaced_runs = code.replaced_runs.saturating_add(batch.runs);
+            }
+            let seeds = batch.seeds_for_fix();
+            code.has_passed |= batch.failed < batch.runs;
+            code.has_failed |= seeds > 0;
+            code.is_unfixed |= seeds > 0 && !self.outruns(batch, seeds);
         }
         let is_intermittent = (1..self.runs).contains(&self.failed);
         let mut versions = Vec::from_iter(stored.iter().rev().map(|it| &it.code));
         versions.dedup();
         versions.truncate(MAX_CODE_VERSIONS);
-        let is_recent = versions.contains(&&earlier.code);
-        // All runs of some code decide how rare its failure is, and the other store may have more
-        // of them. So 100 passes do not replace one failure here, if 561 runs have passed there.
-        let shows_rate =
-            has_failed || runs.max(earlier.runs).saturating_mul(3) > self.runs.max(MANY_SEEDS);
-        if is_recent && shows_rate && self.runs < MAX_SEEDS {
-            return false;
+        let mut replaced = Vec::new();
+        for earlier in stored {
+            let code = &by_code[&earlier.code];
+            let is_recent = versions.contains(&&earlier.code);
+            // All runs of some code decide how rare its failure is, and the other store may have
+            // more of them. So 100 passes do not replace one failure here, if 561 runs have passed
+            // there.
+            let runs = code.replaced_runs.max(earlier.runs);
+            let shows_rate = code.has_failed || runs.saturating_mul(3) > self.runs.max(MANY_SEEDS);
+            let is_evidence = is_recent || code.has_passed && !is_intermittent;
+            let is_needed =
+                is_recent && shows_rate && self.runs < MAX_SEEDS || code.is_unfixed && is_evidence;
+            replaced.push(self.replaces(earlier) && !is_needed);
         }
-        let is_evidence = is_recent || has_passed && !is_intermittent;
-        !(is_unfixed && is_evidence)
+        replaced
     }
 
     fn credited_runs(&self) -> u64 {
@@ -209,6 +215,37 @@ impl Batch {
     /// Parses one of the tester's files. Skips corrupt lines, which a killed test may leave.
     pub fn of_lines(text: &[u8]) -> impl Iterator<Item = Batch> {
         text.split(|&byte| byte == b'\n').filter_map(|line| serde_json::from_slice(line).ok())
+    }
+}
+
+/// What the stored batches of one version of the code show, compared with a new batch.
+#[derive(Default)]
+struct CodeSummary {
+    replaced_runs: u64,
+    has_passed: bool,
+    has_failed: bool,
+    is_unfixed: bool,
+}
+
+/// The batches of a test that can prove the fix of an earlier failure. The largest passed batches
+/// of two versions of the code suffice, because one of these differs from the code that failed.
+#[derive(Debug, Default)]
+pub struct LaterPasses<'a>(Vec<&'a Batch>);
+
+impl<'a> LaterPasses<'a> {
+    /// Adds a batch. Add the latest first.
+    pub fn add(&mut self, batch: &'a Batch) {
+        if batch.failed == 0 {
+            self.0.push(batch);
+            self.0.sort_by_key(|it| Reverse(it.credited_runs()));
+            self.0.dedup_by_key(|it| &it.code);
+            self.0.truncate(2);
+        }
+    }
+
+    /// Returns whether a batch passed at least `seeds` seeds on different code than `earlier`.
+    pub fn outrun(&self, earlier: &Batch, seeds: u64) -> bool {
+        self.0.iter().any(|later| later.outruns(earlier, seeds))
     }
 }
 

@@ -20,7 +20,7 @@ use crate::batch::Batch;
 const INCLUDE_MARKERS: [&str; 4] = ["include!", "include_str!", "include_bytes!", "#[path"];
 
 /// Source hashes by lab folder. The default means unknown code, which never counts as current.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Code(BTreeMap<PathBuf, String>);
 
 /// The current source hashes of a workspace, computed once per lab.
@@ -46,12 +46,14 @@ impl Present {
     /// compared with the modification times in `labs`.
     pub fn has(&self, batch: &Batch, labs: &[PathBuf]) -> bool {
         match &batch.code {
-            Some(Code(hashes)) => {
-                !hashes.is_empty()
-                    && hashes.iter().all(|(lab, hash)| self.lab_hashes(lab).has_hash(hash))
-            }
+            Some(code) => self.has_code(code),
             None => labs.iter().all(|lab| self.lab_hashes(lab).last_modified <= Some(batch.began)),
         }
+    }
+
+    /// Returns whether these are the hashes of the current code.
+    pub fn has_code(&self, Code(hashes): &Code) -> bool {
+        !hashes.is_empty() && hashes.iter().all(|(lab, hash)| self.lab_hashes(lab).has_hash(hash))
     }
 
     fn lab_hashes(&self, lab: &Path) -> LabHashes {

@@ -1,4 +1,5 @@
-//! Manages drafts: the hidden temporary folders in which failure bundles are written.
+//! Manages drafts: the hidden temporary folders in which failure bundles are written, or a batch
+//! keeps its copies of binaries.
 //!
 //! A killed process cannot remove its draft. But the system releases its locks, so any other
 //! process can tell an abandoned draft from one that is in use.

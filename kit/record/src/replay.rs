@@ -33,7 +33,7 @@ pub struct Replay {
     pub seed: u64,
     /// The faults chosen by systematic fault injection, as a `LAB_EDITS` value.
     pub swept: Option<String>,
-    /// Whether the profile is `release`, in which an arithmetic overflow does not panic.
+    /// Whether the profile is `release`.
     pub is_release: bool,
     /// Cargo's arguments that choose features.
     pub features: Vec<String>,

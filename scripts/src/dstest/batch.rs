@@ -11,6 +11,7 @@ use anyhow::Result;
 use printing::{escaped, escaped_name};
 use record::FailureKind;
 use toolbox::runner::logs::LogFolder;
+use toolbox::runner::names::needs_real_clock;
 use toolbox::runner::results::{FailureRecord, FailureSignature, Results};
 use toolbox::runner::workspace::Test;
 use toolbox::runner::{Clock, Outcome, Run, RunMode, Runner, Seeds, replay};
@@ -22,6 +23,12 @@ use super::scheduler::{Chunk, NextAction, Policy, Scheduler};
 
 /// How often an idle worker checks for a signal, which does not wake it.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// A release build takes about four CPU minutes, and saves about a quarter of each run.
+const MIN_CPU_SECONDS_FOR_RELEASE: f64 = 16.0 * 60.0;
+
+/// A test's mean time counts after this much CPU time, because a process's first run is slow.
+const WARM_UP_SECONDS: f64 = 0.25;
 
 /// The state that the workers share.
 #[derive(Debug)]
@@ -48,8 +55,25 @@ struct State {
     runs_left: u64,
     /// Only the first failures with each signature keep their logs.
     failure_counts: BTreeMap<FailureSignature, u64>,
+    /// The kinds of failure that are only counted, by test and by their signature without a replay.
+    counted_kinds: BTreeMap<(usize, FailureSignature), FailureSignature>,
+    may_suggest_release: bool,
     /// An error after which no test can run. It ends the batch.
     fatal_error: Option<io::Error>,
+}
+
+impl State {
+    /// Estimates the CPU time of the simulated runs that are left.
+    fn cpu_seconds_left(&self) -> f64 {
+        let mut seconds = 0.0;
+        for (test, tally) in self.results.tests.iter().enumerate() {
+            let mean = tally.time_s.mean();
+            if tally.clock == Some(Clock::Virtual) && mean * tally.runs as f64 > WARM_UP_SECONDS {
+                seconds += mean * self.scheduler.waiting_runs(test) as f64;
+            }
+        }
+        seconds
+    }
 }
 
 /// A run whose log may be kept.
@@ -76,6 +100,10 @@ impl<'a> Batch<'a> {
             results,
             runs_left: 0,
             failure_counts: BTreeMap::new(),
+            counted_kinds: BTreeMap::new(),
+            may_suggest_release: !options.release
+                && !options.dev
+                && options.clock() == Clock::Virtual,
             fatal_error: None,
         };
         Batch {
@@ -138,8 +166,9 @@ impl<'a> Batch<'a> {
     fn run_worker(&self) {
         while let Some(chunk) = self.take_chunk() {
             let test = &self.tests[chunk.test];
-            match self.runner.run(test, chunk.seeds, self.run_mode()) {
-                Ok(outcome) => self.record_outcome(chunk, &outcome),
+            let mode = self.run_mode(test);
+            match self.runner.run(test, chunk.seeds, mode) {
+                Ok(outcome) => self.record_outcome(chunk, mode, &outcome),
                 Err(error) => self.abort(error),
             }
         }
@@ -163,15 +192,18 @@ impl<'a> Batch<'a> {
 
     /// Returns the purpose of a process of the batch. Debug lines cost time, so a
     /// process writes them only if dstest may keep the output of this process as a log.
-    fn run_mode(&self) -> RunMode<'static> {
+    fn run_mode(&self, test: &Test) -> RunMode<'static> {
+        let max_logs = self.options.max_logs().unwrap_or(u64::MAX);
+        let has_enough_logs = self.state().failure_counts.values().any(|&count| count > max_logs);
         match (self.options.archive, self.options.clock(), self.options.verbose) {
             (true, _, level) | (false, Clock::Real, level @ 1..) => RunMode::Verbose(level.min(2)),
+            (_, Clock::Virtual, _) if has_enough_logs && !needs_real_clock(test) => RunMode::Count,
             _ => RunMode::Batch,
         }
     }
 
     /// Adds the outcome of a chunk to the results and keeps logs.
-    fn record_outcome(&self, chunk: Chunk, outcome: &Outcome) {
+    fn record_outcome(&self, chunk: Chunk, mode: RunMode<'_>, outcome: &Outcome) {
         let mut failures = outcome.runs.iter().filter_map(|run| run.failure.as_ref());
         if chunk.seeds.count > 1 && failures.any(|it| it.finding.kind == FailureKind::Forged) {
             return self.requeue_unbatched(chunk, outcome);
@@ -186,7 +218,7 @@ impl<'a> Batch<'a> {
         self.chunk_returned.notify_all();
         for finished in finished {
             match &finished.run.failure {
-                Some(_) => self.report_failure(chunk.test, outcome, finished),
+                Some(_) => self.report_failure(chunk.test, mode, outcome, finished),
                 None => self.archive_log(chunk.test, outcome, &finished),
             }
         }
@@ -224,6 +256,10 @@ impl<'a> Batch<'a> {
         state.results.tests[chunk.test].add_process(&outcome.exit);
         let left = RemainingWork { runs: state.runs_left, time: state.scheduler.time_left() };
         self.progress.advance(chunk.test, runs.len() as u64 - failed, failed, left);
+        if state.may_suggest_release && state.cpu_seconds_left() > MIN_CPU_SECONDS_FOR_RELEASE {
+            state.may_suggest_release = false;
+            self.progress.print_line("hint: this batch is so long that --release would save time");
+        }
         finished
     }
 
@@ -234,32 +270,47 @@ impl<'a> Batch<'a> {
         }
     }
 
-    /// Reports a failed run. Also keeps the run's log, unless dstest has already kept
-    /// enough logs of this kind of failure.
-    fn report_failure(&self, test: usize, outcome: &Outcome, finished: FinishedRun) {
-        let FinishedRun { run, number } = finished;
+    /// Reports a failed run and keeps its log. After enough logs of its kind, only counts it.
+    fn report_failure(
+        &self,
+        test: usize,
+        mode: RunMode<'_>,
+        outcome: &Outcome,
+        ended: FinishedRun,
+    ) {
+        let FinishedRun { mut run, number } = ended;
         let tested = &self.tests[test];
         let mut failed = self.replay.failure_record(tested, run.clone());
-        let mut text = format!("Failed test {} - ", self.colours.red(&self.labels[test]));
-        if self.should_keep_log(&failed) {
+        let symptom = (test, failed.signature());
+        if mode == RunMode::Count {
+            failed.counted_as = self.state().counted_kinds.get(&symptom).cloned();
+            if failed.counted_as.is_some() {
+                return self.state().results.tests[test].add_failure(failed);
+            }
+            run = replay::diagnose(self.runner, tested, run);
+            failed = self.replay.failure_record(tested, run.clone());
+        }
+        let kind = failed.signature();
+        let count =
+            *self.state().failure_counts.entry(kind.clone()).and_modify(|it| *it += 1).or_insert(1);
+        let surplus = count.saturating_sub(self.options.max_logs().unwrap_or(u64::MAX));
+        let title = format!("Failed test {}", self.colours.red(&self.labels[test]));
+        if surplus == 0 {
             let log = self.folder.log_path(tested.name(), number);
-            text.push_str(&self.save_artifacts(test, outcome, &run, log, &mut failed));
-        } else {
-            text.push_str(&format!(
-                "seed {:#x}, no log: dstest has kept enough logs of this kind of failure (--keep)",
-                run.seed
+            let lines = self.save_artifacts(test, outcome, &run, log, &mut failed);
+            self.progress.print_line(&format!("{title} - {lines}"));
+        } else if surplus == 1 {
+            self.progress.print_line(&format!(
+                "{title} - no log\n    {}\n    dstest has enough logs of this kind (--keep), and \
+                 only counts the others",
+                escaped(&failed.headline())
             ));
         }
-        self.progress.print_line(&text);
-        self.state().results.tests[test].add_failure(failed);
-    }
-
-    /// Counts a failure by its signature, and returns whether to keep its log.
-    fn should_keep_log(&self, failed: &FailureRecord) -> bool {
         let mut state = self.state();
-        let kept = state.failure_counts.entry(failed.signature()).or_default();
-        *kept += 1;
-        self.options.max_logs().is_none_or(|save_log| *kept <= save_log)
+        state.results.tests[test].add_failure(failed);
+        if surplus > 0 && mode == RunMode::Count {
+            state.counted_kinds.insert(symptom, kind);
+        }
     }
 
     /// Keeps the log and the bundle of a failure. Returns lines with their paths and with

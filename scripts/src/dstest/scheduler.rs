@@ -151,6 +151,10 @@ impl Scheduler {
         queue.seconds_spent += if ran > 0 { took.as_secs_f64() } else { 0.0 };
     }
 
+    pub(crate) fn waiting_runs(&self, test: usize) -> u64 {
+        self.queues[test].waiting_runs()
+    }
+
     /// Estimates the time left. A run of one test can take a thousand times longer
     /// than a run of another test. So there is no estimate until each test has
     /// finished a run.

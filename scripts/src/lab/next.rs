@@ -273,8 +273,9 @@ impl<'a> TestRound<'a> {
         if !self.built_tests.contains_key(package) {
             let mut labs = workspace.labs()?;
             labs.retain(|lab| lab.package == package);
-            let built_tests =
-                workspace.tests(&labs).map_err(|_| anyhow!("cannot build {package}"))?;
+            let built_tests = workspace
+                .copied_tests(&labs, Default::default)
+                .map_err(|_| anyhow!("cannot build {package}"))?;
             self.built_tests.insert(package.to_owned(), built_tests);
         }
         let built_tests = &self.built_tests[package];

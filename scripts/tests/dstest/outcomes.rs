@@ -46,8 +46,8 @@ fn the_first_failures_of_a_kind_are_kept() {
     let sandbox = Sandbox::new();
     let output =
         sandbox.run("-n 50 --seed-start 0 -p 1 --keep 2 fails_2B hangs_2C -d 1 --json out.json");
-    let no_log = "seed 0x25, no log: dstest has kept enough logs of this kind of failure (--keep)";
-    output.assert(1, &[&format!("Failed test fails_2B - {no_log}\n")]);
+    assert_eq!(output.stdout.matches("Failed test fails_2B").count(), 3, "{output:#?}");
+    output.assert(1, &["fails_2B - no log\n    server 27 is lost", "only counts the others\n"]);
     output.assert(
         1,
         &["5x server 7 is lost", "    2 logs of 5 kept (--keep)\n", "100 runs, 6 failed"],
@@ -61,6 +61,40 @@ fn the_first_failures_of_a_kind_are_kept() {
     }
     sandbox.run("-n 50 --seed-start 0 --keep 0 -o all fails_2B").assert(1, &["50 runs, 5 failed"]);
     assert_eq!(std::fs::read_dir(sandbox.path("all")).unwrap().count(), 10);
+}
+
+#[test]
+fn failures_without_a_replay_join_their_kind_and_hide_no_other() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run("-n 30 --seed-start 0 -p 1 --keep 1 diagnosed --json out.json");
+    let kinds = ["29x cause 0 of no leader (at raft.rs:1:2)", "1x cause 20 of two leaders"];
+    output.assert(1, &kinds);
+    assert_eq!(sandbox.logs().len(), 2);
+    let results = sandbox.json("out.json");
+    let failures = results["tests"][0]["failures"].as_array().unwrap();
+    let diagnosed = failures.iter().filter(|it| it["message"].to_string().contains("cause"));
+    assert_eq!(diagnosed.count(), 4, "seeds 0, 1, 2 and 20");
+    ChildOutput::new(sandbox.bare_command("merge out.json").output().unwrap()).assert(1, &kinds);
+}
+
+#[test]
+fn only_a_very_long_batch_suggests_release_and_none_chooses_it() {
+    let line = r#"{"test":"passes_2A","seed":"0x0","verdict":"passed","clock":"virtual",
+        "cpu_s":0.5,"virtual_s":1,"rpcs":0,"hash":"0x1"}"#
+        .replace('\n', "")
+        + "\n";
+    for (options, hints) in [("-n 1500", 0), ("-n 3000", 1), ("-n 3000 --dev", 0)] {
+        let sandbox = Sandbox::new();
+        let mut command = sandbox.dstest(&format!("{options} --seed-start 1 passes_2A"));
+        let output = command.env("STORED_LINE", &line).output().unwrap();
+        let output = ChildOutput::new(output);
+        output.assert(0, &[]);
+        assert_eq!(output.stdout.matches("--release would save").count(), hints, "{output:#?}");
+    }
+    for options in ["-n 5000", "--loop", "--real"] {
+        let output = Sandbox::new().run(&format!("{options} --until-fail fails_2B"));
+        output.assert(1, &[" cargo test --manifest-path "]);
+    }
 }
 
 #[test]

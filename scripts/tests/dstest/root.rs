@@ -17,7 +17,7 @@ fn lab_root() -> PathBuf {
 
 /// The arguments of a run that fails.
 fn failing_args(sandbox: &Sandbox) -> String {
-    format!("--dev -n 1 --seed-start 7 fails_2B -o {}", sandbox.path("out").display())
+    format!("-n 1 --seed-start 7 fails_2B -o {}", sandbox.path("out").display())
 }
 
 #[test]

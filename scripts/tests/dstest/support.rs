@@ -97,7 +97,7 @@ impl Sandbox {
     /// in `out`.
     pub(crate) fn dstest(&self, arguments: &str) -> Command {
         let mut command = self.command(env!("CARGO_BIN_EXE_dstest"));
-        command.args(["-o", "out", "-p", "2", "--dev", "--manifest-path"]).arg(fake_lab());
+        command.args(["-o", "out", "-p", "2", "--manifest-path"]).arg(fake_lab());
         command.args(arguments.split_whitespace()).env("CARGO_TARGET_DIR", fake_lab_target());
         command
     }

@@ -103,11 +103,7 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
         ("slow_service", "applier-misses-snapshot"),
         ("slow_service", "second-snapshot-is-skipped"),
     ] {
-        check(
-            run(&format!("{test}_X --dev -n 20 -o logs/{test}"), bug, ""),
-            1,
-            &["20 runs, 20 failed"],
-        );
+        check(run(&format!("{test}_X -n 20 -o logs/{test}"), bug, ""), 1, &["20 runs, 20 failed"]);
     }
 }
 
@@ -260,8 +256,8 @@ fn dstest_and_explain_accept_saved_scenarios_and_unit_tests() {
     let bug = "raft-2b:5";
     let played = run("play raft raft/scenarios/figure-8.scenario -i", bug, "save lost");
     check(played, 1, &["FAIL raft/scenarios/figure-8.scenario:23", "mine/lost.scenario"]);
-    check(run("my_scenarios my_example --dev -n 2", "", ""), 0, &["4 runs, 0 failed"]);
-    check(run("my_scenarios in_src_2A --dev -n 2 -o logs/own", bug, ""), 1, &["4 runs, 4 failed"]);
+    check(run("my_scenarios my_example -n 2", "", ""), 0, &["4 runs, 0 failed"]);
+    check(run("my_scenarios in_src_2A -n 2 -o logs/own", bug, ""), 1, &["4 runs, 4 failed"]);
     check(run("explain raft:my_scenarios --seed 9 --seconds 8", bug, ""), 0, &["Figure 8"]);
     check(run("explain raft:in_src_2A --seed 9 --seconds 4", "", ""), 0, &["left == right"]);
 }

@@ -14,7 +14,7 @@ fn dstest(arguments: &str, temporary: &[u8]) -> String {
         (folder.path().join("out"), folder.path().join(OsStr::from_bytes(temporary)));
     std::fs::create_dir(&temporary).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_dstest"));
-    command.args(arguments.split(' ')).args(["--dev", "-o"]).arg(&logs);
+    command.args(arguments.split(' ')).arg("-o").arg(&logs);
     for (name, _) in std::env::vars().filter(|(name, _)| name.starts_with("LAB_")) {
         command.env_remove(name);
     }

@@ -2,12 +2,13 @@
 
 pub mod store;
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 use std::time::SystemTime;
 
 use record::FailureKind;
-use record::batch::{self, Batch, Failure, MANY_SEEDS, OF_DSTEST, OF_TESTER};
+use record::batch::{self, Batch, Failure, LaterPasses, MANY_SEEDS, OF_DSTEST, OF_TESTER};
 use record::code::Code;
 use record::warning::WarnedRuns;
 
@@ -50,7 +51,7 @@ pub struct OpenFailure {
     /// The number of passing seeds that confirms a fix, unless several tests share that number.
     pub seeds: u64,
     /// Each version of the code that failed. Empty if a failure was intermittent or in real time.
-    always_failed_with: Vec<Code>,
+    always_failed_with: BTreeSet<Code>,
 }
 
 impl OpenFailure {
@@ -130,7 +131,7 @@ impl TestHistory {
 
     fn total<'a>(batches: impl IntoIterator<Item = &'a Batch>) -> Self {
         let mut history = TestHistory::default();
-        let mut failed_seeds = Vec::new();
+        let mut failed_seeds = BTreeSet::new();
         for batch in batches {
             let seed = batch.failures.first().map(|failure| &failure.seed);
             // Replays of the same failed seed count as one run.
@@ -186,31 +187,39 @@ impl TestHistory {
 
 /// Returns the failures after which no batch has passed enough seeds.
 fn open_failure(batches: &[&Batch]) -> Option<OpenFailure> {
+    let mut by_code: BTreeMap<_, Vec<&Batch>> = BTreeMap::new();
+    for batch in batches {
+        by_code.entry(&batch.code).or_default().push(batch);
+    }
+    let totals =
+        BTreeMap::from_iter(by_code.into_iter().map(|(code, own)| (code, TestHistory::total(own))));
     let mut may_share = true;
     let mut open = Vec::new();
-    for (at, batch) in batches.iter().enumerate() {
-        let mut seeds = seeds_for_fix(batch, batches);
+    let mut later = LaterPasses::default();
+    for batch in batches.iter().rev() {
+        later.add(batch);
+        let total = &totals[&batch.code];
+        let mut seeds = seeds_for_fix(batch, total);
         if seeds > 0 && needs_real_clock(&Test::new(&batch.package, &batch.test)) {
             seeds = REAL_TIME_RUNS_FOR_FIX;
             may_share = false;
         }
-        if seeds > 0 && !batches[at..].iter().any(|later| later.outruns(batch, seeds)) {
+        if seeds > 0 && !later.outrun(batch, seeds) {
             open.push((batch, seeds));
-            may_share &= batches.iter().all(|it| it.code != batch.code || it.failed == it.runs);
+            may_share &= total.failed == total.runs;
         }
     }
-    let codes: Option<Vec<Code>> = open.iter().map(|(batch, _)| batch.code.clone()).collect();
+    let codes: Option<BTreeSet<Code>> = open.iter().map(|(batch, _)| batch.code.clone()).collect();
     let always_failed_with = codes.filter(|_| may_share).unwrap_or_default();
-    let (batch, seeds) = open.into_iter().max_by_key(|(_, seeds)| *seeds)?;
+    let (batch, seeds) = open.into_iter().rev().max_by_key(|(_, seeds)| *seeds)?;
     Some(OpenFailure { failure: batch.failures[0].clone(), seeds, always_failed_with })
 }
 
 /// Returns the seeds that a fix of this batch's failure needs, given all runs with the same code.
-fn seeds_for_fix(batch: &Batch, all: &[&Batch]) -> u64 {
+fn seeds_for_fix(batch: &Batch, total: &TestHistory) -> u64 {
     if batch.failed == 0 || batch.code.is_none() {
         return batch.seeds_for_fix();
     }
-    let total = TestHistory::total(all.iter().copied().filter(|it| it.code == batch.code));
     let mut merged = batch.clone();
     merged.runs = total.runs;
     merged.failed = total.failed;
@@ -306,6 +315,25 @@ mod tests {
             let own = history(batches, 9).open_failure.unwrap();
             assert_eq!(own.required_seeds(&[&own, &other]), seeds, "{batches:?}");
         }
+    }
+
+    /// With cubic time, this test would never end.
+    #[test]
+    fn many_failed_runs_are_stored_and_added_up() {
+        let failed = |seed: u64| {
+            let failure = Failure::new(seed, "", None, String::new(), Default::default());
+            let mut batch = example_batch("raft", "x_2A", SystemTime::now(), 1, Some(failure));
+            batch.code = Some(code_version((seed / 15_000) as u8));
+            batch.workspace = Some("/labs".into());
+            batch
+        };
+        let file = tempfile::tempdir().unwrap();
+        let file = file.path().join("runs.jsonl");
+        fs::write(&file, String::from_iter((0..30_000).flat_map(|it| failed(it).line()))).unwrap();
+        batch::save(&file, vec![failed(30_000)], &|_| true, None).unwrap();
+        let history = TestHistory::new(String::new(), &batch::load(&file), |_| true);
+        let open = history.open_failure.unwrap();
+        assert_eq!((history.failed, open.required_seeds(&[&open, &open])), (30_001, 51));
     }
 
     #[test]

@@ -100,6 +100,8 @@ pub struct Runner {
 pub enum RunMode<'a> {
     /// Find out whether runs pass.
     Batch,
+    /// Like `Batch`, but the tester spends no time on explaining a failure.
+    Count,
     /// Find out whether runs pass, with debug lines at this level of `VERBOSE`.
     Verbose(u8),
     /// Repeat a failed run, with debug lines at this level and a bundle in this folder.
@@ -278,6 +280,10 @@ impl Runner {
             }
             RunMode::Batch => command.env_remove("VERBOSE").env_remove("RUST_LOG"),
             // A backtrace takes ten times as long as a short run.
+            RunMode::Count => {
+                command.env_remove("VERBOSE").env_remove("RUST_LOG");
+                command.env_remove("RUST_BACKTRACE").env(line::COUNT_ONLY_VAR, "1")
+            }
             RunMode::Edited(edits, _) => {
                 command.env_remove("VERBOSE").env_remove("RUST_LOG");
                 command.env_remove("RUST_BACKTRACE").env("LAB_EDITS", edits)
@@ -330,11 +336,8 @@ impl Runner {
                 return ExitCause::Exited;
             }
             let stop = match purpose {
-                RunMode::Batch
-                | RunMode::Verbose(_)
-                | RunMode::Edited(..)
-                | RunMode::CargoTest(_) => self.stop.is_requested(),
                 RunMode::Replay(..) => self.stop.interrupted(),
+                _ => self.stop.is_requested(),
             };
             if stop || self.deadline.is_some_and(|end| Instant::now() >= end) {
                 return ExitCause::Stopped;

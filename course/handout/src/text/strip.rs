@@ -31,11 +31,7 @@ pub(crate) fn strip_source(text: &str) -> String {
             // Clippy allows no item after this module.
             break;
         }
-        let is_gone = module
-            == Some(
-                "tests;
-",
-            );
+        let is_gone = module == Some("tests;\n");
         let is_second_blank = follows_removal && line == "\n" && kept.ends_with("\n\n");
         if !is_gone && !is_second_blank {
             kept += &above;

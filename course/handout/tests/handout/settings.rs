@@ -64,6 +64,29 @@ fn procedural_macros_are_not_stripped() {
 }
 
 #[test]
+fn in_release_each_lab_is_incremental_and_checks_overflows() {
+    let workspaces = ["2015", "2023", "2026"].map(|year| Workspace::new(&format!("--year {year}")));
+    let roots = workspaces.iter().map(Workspace::root).chain([handout::kit().unwrap()]);
+    for root in roots {
+        let mut cargo = std::process::Command::new("cargo");
+        cargo.args(["test", "--release", "--workspace", "--unit-graph", "-Zunstable-options"]);
+        cargo.env("RUSTC_BOOTSTRAP", "1").env_remove("CARGO_INCREMENTAL").env_remove("CI");
+        let output = cargo.current_dir(root).output().unwrap();
+        let graph: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+        let mut labs = graph["units"].as_array().unwrap().clone();
+        labs.retain(|it| {
+            catalog::course::Lab::of(it["target"]["name"].as_str().unwrap()).is_some()
+        });
+        assert!(labs.len() > 4);
+        for lab in labs {
+            let profile = &lab["profile"];
+            assert!(profile["incremental"] == true && profile["overflow_checks"] == true, "{lab}");
+            assert!(profile["codegen_units"].is_null(), "{lab}");
+        }
+    }
+}
+
+#[test]
 fn an_update_adds_log_and_aliases_to_edited_files() {
     let workspace = Workspace::new("--lab kvraft");
     let update =

@@ -44,11 +44,12 @@ pub fn save(
                 && old.test == new.test
                 && old.workspace.as_deref().is_some_and(is_own_workspace)
         };
-        let history = Vec::from_iter(stored.iter().filter(|old| is_same_test(old)).cloned());
+        let history = Vec::from_iter(stored.iter().filter(|old| is_same_test(old)));
+        let mut is_replaced = new.replaces_given_history(&history).into_iter();
         stored.retain(|old| {
             let is_repeated =
                 repeated.is_some() && old.failed == 1 && old.failures.first() == repeated;
-            !(is_same_test(old) && (is_repeated || new.replaces_given_history(old, &history)))
+            !(is_same_test(old) && (is_replaced.next() == Some(true) || is_repeated))
         });
         stored.push(new);
     }

@@ -1,7 +1,7 @@
 //! Tests the command lines of MIT's handouts and scripts, and those of our README.
 
 use std::fs;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use crate::processes::{Place, Process, SOON, program};
 
@@ -36,8 +36,7 @@ fn the_programs_accept_their_command_lines() {
         let place = Place::new(1, 1000);
         let run = |line: &'static str| {
             let (name, arguments) = line.split_once(' ').expect("each line has arguments");
-            let generator = || Command::new(env!("CARGO_BIN_EXE_mrgen"));
-            let mut command = if name == "mrgen" { generator() } else { program(name) };
+            let mut command = program(name);
             command.args(arguments.split(' ')).current_dir(place.job()).stderr(Stdio::piped());
             Process::start(name, &mut command).end_within(SOON)
         };

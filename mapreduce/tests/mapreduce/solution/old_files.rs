@@ -2,7 +2,6 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::process::Command;
 
 use crate::processes::{Ended, Place, Process, SOON, program};
 
@@ -90,7 +89,7 @@ fn mrgen_replaces_no_other_text() {
     tester::test_in_real_time("Test: mrgen replaces no other text", |_| {
         let place = Place::new(1, 1000);
         let generate = || {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_mrgen"));
+            let mut command = program("mrgen");
             command.args(["--bytes", "80", "."]).current_dir(place.job());
             command.output().expect("the program starts")
         };

@@ -3,7 +3,7 @@
 //! [`mapreduce::sequential`].
 //!
 //! The files are real files in a temporary folder. Threads, time, random numbers
-//! and the network are simulated. `LAB_RUNS=1000 cargo test --release -p mapreduce
+//! and the network are simulated. `LAB_RUNS=1000 cargo test -p mapreduce
 //! simulated` tries a thousand seeds.
 
 mod liar;

@@ -78,6 +78,9 @@ fn pack(
     let build_dir = cargo::build_dirs(root)?.target_directory.join("submit");
     restrictions::write_workspace(&build_dir.join("labs"), &items, &code, &needed)?;
     for lab in graded.iter().map(package) {
+        let is_first = !build_dir.join("target").exists();
+        let note = if is_first { "; the first time takes a minute" } else { "" };
+        printing::error_line!("waiting for `cargo check` of {lab} and its tests{note}");
         check_compiles(&build_dir, &items, &lab)?;
     }
 

@@ -102,6 +102,16 @@ fn fails_2B() {
     });
 }
 
+/// Only a replay finds the cause, as with the tester.
+#[test]
+fn diagnosed() {
+    let is_replayed = std::env::var_os("TESTER_COUNT_ONLY").is_none();
+    for_each_seed("diagnosed", |seed| {
+        let symptom = if seed == 20 { "two leaders" } else { "no leader" };
+        Err(if is_replayed { format!("cause {seed} of {symptom}") } else { symptom.to_owned() })
+    });
+}
+
 #[test]
 fn hangs_2C() {
     for_each_seed("hangs_2C", |seed| {

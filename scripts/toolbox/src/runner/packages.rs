@@ -10,20 +10,17 @@ use super::names::{self, Years};
 use super::workspace::{Lab, Metadata, Test, Workspace};
 
 /// Builds the labs of the tests that the user names, and returns all tests of these labs.
-/// `is_release` chooses the profile for a number of tests.
 pub fn build(
     names: &[String],
     years: Years,
-    workspace: &mut Workspace,
+    workspace: &Workspace,
     metadata: &Metadata,
-    is_release: impl Fn(u64) -> bool,
 ) -> Result<Vec<Test>> {
-    let (labs, count) = choose_packages(names, years, metadata)?;
-    workspace.release = is_release(count);
+    let labs = choose_packages(names, years, metadata)?;
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
-    workspace.tests_with_env(&labs, || {
+    workspace.copied_tests(&labs, || {
         environment::query_cargo(workspace.test_command(&labs)).unwrap_or_else(|error| {
             printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
             Default::default()
@@ -31,10 +28,10 @@ pub fn build(
     })
 }
 
-/// Returns the packages that contain the named tests, and the number of these tests. Looks for each
-/// name in the course's labs, then in other packages, then in the labs' unit tests, which need an
-/// extra build. A name that matches nothing is treated as a substring.
-fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Result<(Vec<Lab>, u64)> {
+/// Returns the packages that contain the named tests. Looks for each name in the course's labs,
+/// then in other packages, then in the labs' unit tests, which need an extra build. A name that
+/// matches nothing is treated as a substring.
+fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Result<Vec<Lab>> {
     let mut labs = metadata.labs();
     if !labs.iter().any(|lab| years.has_lab(&lab.package)) {
         labs.clear();
@@ -48,7 +45,7 @@ fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Resul
     let is_in = |tests: &[Test], lab: &Lab| tests.iter().any(|test| test.package == lab.package);
     let lab_tests = scan_tests(&labs);
     if !labs.iter().all(|lab| is_in(&lab_tests, lab)) {
-        return Ok((labs, 1));
+        return Ok(labs);
     }
     let mut named: Vec<Test> = Vec::new();
     for name in names.chunks(1) {
@@ -56,7 +53,7 @@ fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Resul
         match names::select(name, years, &lab_tests).or_else(elsewhere) {
             Ok(tests) => named.extend(tests),
             // A project may define its tests in ways that only the compiler sees.
-            Err(_) if labs.is_empty() => return Ok((others, 1)),
+            Err(_) if labs.is_empty() => return Ok(others),
             Err(error) => {
                 let Ok(tests) = names::select(name, years, &scan_tests(&whole_labs)) else {
                     let elsewhere = |_| names::select_fuzzy(name, years, &scan_tests(&others));
@@ -74,9 +71,7 @@ fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Resul
     let is_all = labs.is_empty() && names.iter().any(|name| name == "all" || name == "everything");
     labs.append(&mut others);
     labs.retain(|lab| is_all || is_in(&named, lab));
-    named.sort_by(|a, b| (&a.package, &a.path).cmp(&(&b.package, &b.path)));
-    named.dedup();
-    Ok((labs, named.len() as u64))
+    Ok(labs)
 }
 
 pub fn scan_tests(packages: &[Lab]) -> Vec<Test> {

@@ -103,6 +103,19 @@ pub fn rerun(
     Ok((outcome, warning))
 }
 
+/// Repeats a run of [`RunMode::Count`], so that the tester can find the cause of its failure.
+/// Returns the first run if the second one does not fail at the same place.
+pub fn diagnose(runner: &Runner, test: &Test, first: Run) -> Run {
+    let place = |run: &Run| run.failure.as_ref().map(|it| it.place.clone());
+    if first.metrics.is_some()
+        && let Ok(again) = runner.run(test, Seeds { start: first.seed, count: 1 }, RunMode::Batch)
+    {
+        again.remove_output();
+        return again.runs.into_iter().find(|it| place(it) == place(&first)).unwrap_or(first);
+    }
+    first
+}
+
 /// Returns whether only the first run reached its report. Logging can make the replay time out.
 pub fn lacks_report(first: &Run, again: &Run) -> bool {
     first.metrics.is_some() && again.metrics.is_none() && again.failure.is_some()

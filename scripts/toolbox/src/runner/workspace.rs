@@ -1,10 +1,11 @@
 //! Finds the labs of a Cargo workspace, builds their test binaries and lists their tests.
 //!
 //! dstest calls Cargo once per batch and then runs the test binaries directly. So a run
-//! does not wait for Cargo, and you can edit the sources while a batch is running. If you also
-//! build them again, the batch stops.
+//! does not wait for Cargo, and you can edit the sources while a batch is running. The batch runs
+//! copies of the binaries, so you can also build them again.
 
 mod binaries;
+mod copies;
 mod metadata;
 mod test;
 

@@ -34,6 +34,9 @@ pub struct FailureRecord {
     /// The command that searches for a shorter run, if there is one. Earlier versions lack this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub explain: Option<String>,
+    /// The kind of a failure that was not replayed. Its own finding may lack a part of that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub counted_as: Option<FailureSignature>,
 }
 
 /// Identifies a kind of failure by its normalized diagnosis and its source lines. In the sentence,
@@ -57,10 +60,14 @@ impl FailureRecord {
             bundle: None,
             replay,
             explain: None,
+            counted_as: None,
         }
     }
 
     pub fn signature(&self) -> FailureSignature {
+        if let Some(signature) = &self.counted_as {
+            return signature.clone();
+        }
         let mut message = String::new();
         let mut diagnosis = self.diagnosis();
         if let Some(finding) = self.finding.as_ref().filter(|it| it.breach.is_none()) {
@@ -98,7 +105,7 @@ impl FailureRecord {
 #[derive(Debug)]
 pub struct FailureGroup<'a> {
     pub count: u64,
-    /// The failure with the smallest seed, and its test.
+    /// The replayed failure with the smallest seed, and its test.
     pub first: (&'a Tally, &'a FailureRecord),
     /// Number of failures in each test.
     pub tests: BTreeMap<String, u64>,
@@ -138,7 +145,8 @@ impl<'a> FailureGroup<'a> {
         self.count += 1;
         self.log_count += u64::from(failed.log.is_some());
         *self.tests.entry(label).or_default() += 1;
-        if failed.seed < self.first.1.seed {
+        let order = |it: &FailureRecord| (it.counted_as.is_some(), it.seed);
+        if order(failed) < order(self.first.1) {
             self.first = (tally, failed);
         }
         let with_bundle = failed.bundle.as_ref().map(|_| failed);

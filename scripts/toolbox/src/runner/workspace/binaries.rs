@@ -9,6 +9,7 @@ use anyhow::Result;
 use record::code::{Code, Present, built};
 use serde::Deserialize;
 
+use super::copies::Copies;
 use super::metadata::Target;
 use super::{Harness, Lab, Test, Workspace};
 use crate::cargo::{output, parse};
@@ -18,7 +19,7 @@ use crate::runner::environment::{Environments, Variables};
 #[derive(Debug, Deserialize)]
 pub struct Executable {
     package_id: String,
-    target: Target,
+    pub(super) target: Target,
     profile: Profile,
     /// Only Cargo knows this path, because its build folders differ between versions.
     #[serde(rename = "executable")]
@@ -55,7 +56,7 @@ impl Workspace {
     /// Builds the test binaries of these labs and lists their tests. The compiler's
     /// messages go to the standard error.
     pub fn tests(&self, labs: &[Lab]) -> Result<Vec<Test>> {
-        self.tests_with_env(labs, Environments::default)
+        self.build_and_list(labs, false, Environments::default)
     }
 
     /// Like [`Self::tests`], but builds as little as possible after a patch.
@@ -66,11 +67,20 @@ impl Workspace {
         Workspace { manifest, target, features, release: self.release }.tests(&[lab])
     }
 
-    /// Like [`Self::tests`], but calls `query_cargo` after the build for the tests' variables.
-    /// Some binaries cannot even start without them.
-    pub(in crate::runner) fn tests_with_env(
+    /// Like [`Self::tests`], but the tests run copies of their binaries. Calls `query_cargo` after
+    /// the build for the tests' variables. Some binaries cannot even start without them.
+    pub fn copied_tests(
         &self,
         labs: &[Lab],
+        query_cargo: impl Fn() -> Environments,
+    ) -> Result<Vec<Test>> {
+        self.build_and_list(labs, true, query_cargo)
+    }
+
+    fn build_and_list(
+        &self,
+        labs: &[Lab],
+        makes_copies: bool,
         query_cargo: impl Fn() -> Environments,
     ) -> Result<Vec<Test>> {
         // Tools that override the target folder work on copies, and store no results.
@@ -82,42 +92,36 @@ impl Workspace {
             )
         };
         let before = hash_sources();
-        let mut binaries = self.build_binaries(labs)?;
-        let mut is_stale = own.is_some() && is_build_stale(labs, &binaries);
+        let mut executables = self.executables(labs)?;
+        let mut is_stale = own.is_some() && is_build_stale(labs, &executables);
         if is_stale {
-            binaries = self.build_binaries(labs)?;
+            executables = self.executables(labs)?;
             // This check also records the new build's hashes, to detect the next restored backup.
-            is_stale = is_build_stale(labs, &binaries);
+            is_stale = is_build_stale(labs, &executables);
         }
+        let copies = if makes_copies { Copies::new(&executables)?.map(Arc::new) } else { None };
         // If a file changed during the build, we cannot know which version was compiled.
         let codes = if !is_stale && hash_sources() == before { before } else { Vec::new() };
         let environments = query_cargo();
         let mut tests = Vec::new();
-        for (index, target, binary) in binaries {
-            let env_vars = environments.get(&binary).cloned().unwrap_or_default();
-            let code = codes.get(index).cloned().unwrap_or_default();
+        for (index, executable) in test_binaries(labs, &executables) {
+            let Executable { path, target, .. } = executable;
             let lab = &labs[index];
-            let build = own.map(|_| Arc::new(built::Timestamps::read(&binary, &lab.code_folders)));
-            for test in list_tests(lab, &target, &binary, env_vars, code)? {
-                tests.push(Test { build: build.clone(), ..test });
+            let mut env_vars = environments.get(path).map_or(Vec::new(), |it| it.to_vec());
+            env_vars.extend(copies.iter().flat_map(|it| it.variables.clone()));
+            let binary = copies.as_ref().map_or(path.clone(), |it| it.path_of(executable));
+            let code = codes.get(index).cloned().unwrap_or_default();
+            // The course's tests find their programs through the variables. Other tests may have
+            // compiled a program's path in, and then start the original.
+            let starts_originals = catalog::course::Lab::of(&lab.package).is_none()
+                && executables.iter().any(|it| it.package_id == lab.id && !it.is_test());
+            let build = (own.is_some() && (copies.is_none() || starts_originals))
+                .then(|| Arc::new(built::Timestamps::read(path, &lab.code_folders)));
+            for test in list_tests(lab, target, &binary, env_vars.into(), code)? {
+                tests.push(Test { build: build.clone(), _copies: copies.clone(), ..test });
             }
         }
         Ok(tests)
-    }
-
-    /// Builds the test binaries. Returns each one with the position of its lab, and its target.
-    fn build_binaries(&self, labs: &[Lab]) -> Result<Vec<(usize, Target, PathBuf)>> {
-        let mut binaries = Vec::new();
-        for Executable { package_id, target, profile, path } in self.executables(labs)? {
-            let counts =
-                |lab: &Lab| lab.id == package_id && (lab.has_unit_tests || target.is_test());
-            if profile.test
-                && let Some(index) = labs.iter().position(counts)
-            {
-                binaries.push((index, target, path));
-            }
-        }
-        Ok(binaries)
     }
 
     /// Builds the test binaries of these labs, and the programs that their tests may start.
@@ -130,11 +134,22 @@ impl Workspace {
     }
 }
 
+/// Returns the test binaries of these labs, each with the position of its lab.
+fn test_binaries<'a>(labs: &[Lab], executables: &'a [Executable]) -> Vec<(usize, &'a Executable)> {
+    let mut binaries = Vec::new();
+    for test in executables.iter().filter(|it| it.is_test()) {
+        let counts =
+            |lab: &Lab| lab.id == test.package_id && (lab.has_unit_tests || test.target.is_test());
+        binaries.extend(labs.iter().position(counts).map(|index| (index, test)));
+    }
+    binaries
+}
+
 /// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
-fn is_build_stale(labs: &[Lab], binaries: &[(usize, Target, PathBuf)]) -> bool {
+fn is_build_stale(labs: &[Lab], executables: &[Executable]) -> bool {
     let mut missed = Vec::new();
-    for (index, _, binary) in binaries {
-        missed.extend(built::check(binary, &labs[*index].root, &labs[*index].code_folders).missed);
+    for (index, Executable { path, .. }) in test_binaries(labs, executables) {
+        missed.extend(built::check(path, &labs[index].root, &labs[index].code_folders).missed);
     }
     !missed.is_empty()
 }

@@ -5,9 +5,10 @@ use std::sync::Arc;
 
 use record::code::{Code, built};
 
+use super::copies::Copies;
 use crate::runner::environment::Variables;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Test {
     pub package: String,
     /// The full name of the test, as libtest prints it: `election::initial_election_2A`.
@@ -21,9 +22,11 @@ pub struct Test {
     /// The variables that Cargo sets, if we have asked for them.
     pub env_vars: Variables,
     /// The hashes of the sources from which the binary was built.
-    pub(crate) source_hashes: Code,
-    /// Detects a rebuild of the binary, unless that is in a tool's own target folder.
-    pub(crate) build: Option<Arc<built::Timestamps>>,
+    pub source_hashes: Code,
+    /// Detects a rebuild, if that may change the code that the test runs.
+    pub build: Option<Arc<built::Timestamps>>,
+    /// Keeps the binary, if it is a copy.
+    pub _copies: Option<Arc<Copies>>,
 }
 
 /// What runs a test.
@@ -51,6 +54,7 @@ impl Test {
             env_vars: Arc::new([]),
             source_hashes: Code::default(),
             build: None,
+            _copies: None,
         }
     }
 
