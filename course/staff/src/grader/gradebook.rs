@@ -1,12 +1,16 @@
 //! Enters the grades into a copy of the roster, which the instructor imports into a platform.
 
+mod edits;
+
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use printing::escaped_name;
+use toolbox::backup::Writer;
 use toolbox::files::error_context;
 
+use self::edits::Edits;
 use super::csv_table::Table;
 use super::grade_column::{Cell, Column};
 use super::results::{Grade, Results};
@@ -32,6 +36,8 @@ pub(super) struct FilledRoster {
     pub(super) messages: Vec<String>,
     /// Whether every upload has an owner, and no cell is in doubt.
     pub(super) is_complete: bool,
+    /// The cells of `table` that are edits of the previous copy.
+    edits: Edits,
 }
 
 impl Gradebook {
@@ -54,14 +60,26 @@ impl Gradebook {
         Ok(Some(Gradebook { roster, path, column, keeps_grades, replaces_grades }))
     }
 
-    /// Enters the grades into a copy of the roster.
+    pub(super) fn write(&self, to: &mut Writer, filled: &FilledRoster) -> Result<()> {
+        to.write(&self.path, filled.table.to_bytes(), |_, _| None)?;
+        filled.edits.save_origins(self, &filled.table)
+    }
+
+    /// Enters the grades into a copy of the roster, which keeps the edits of the previous copy.
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
         let (team_warnings, undecided) = matches.team_warnings();
-        let messages =
-            [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat();
+        let edits = Edits::find(self);
+        let mut messages = edits.lost.clone();
+        messages.extend(
+            [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat(),
+        );
         let is_complete = messages.is_empty();
-        let mut filled = FilledRoster { table: self.roster.table.clone(), messages, is_complete };
+        let mut table = self.roster.table.clone();
+        for (&(row, column), value) in &edits.cells {
+            table.get_mut(row, column).clone_from(value);
+        }
+        let mut filled = FilledRoster { table, messages, is_complete, edits };
         let title = &self.column.title;
         let mut all = self.roster.student_rows.len();
         let mut entered = 0;
@@ -99,7 +117,10 @@ impl Gradebook {
                     }
                     let earlier = matches.earlier_grades(row, grade).into_iter();
                     let own = Vec::from_iter(earlier.map(|it| Cell::parse(&scale.format(it))));
-                    entered += usize::from(self.enter_grade(&mut filled, row, new, &own));
+                    if self.enter_grade(&mut filled, row, new, &own) {
+                        filled.edits.cells.remove(&(row, self.column.index));
+                        entered += 1;
+                    }
                     let maximum = scale.maximum.unwrap_or(grade.of);
                     scales.insert(format!("{} points = {maximum} in {title:?}", grade.of));
                     continue;
@@ -132,12 +153,15 @@ impl Gradebook {
         own: &[Cell],
     ) -> bool {
         let student = self.roster.label(row);
-        let old = self.roster.table.get(row, self.column.index);
-        let cell = Cell::parse(old);
+        let old = filled.table.get(row, self.column.index).to_owned();
+        let cell = Cell::parse(&old);
+        let Edits { cells, are_certain, .. } = &filled.edits;
+        let is_own =
+            own.contains(&cell) && !(*are_certain && cells.contains_key(&(row, self.column.index)));
         match cell {
             Cell::Empty => {}
             _ if cell == Cell::parse(&new) => return true,
-            Cell::Grade(_) if self.replaces_grades || own.contains(&cell) && !self.keeps_grades => {
+            Cell::Grade(_) if self.replaces_grades || is_own && !self.keeps_grades => {
                 filled.messages.push(format!("warning: {student} changes from {old} to {new}"));
             }
             _ => {

@@ -220,12 +220,12 @@ pub(super) struct Outputs {
     #[arg(long, value_name = "FILE", requires = "roster")]
     pub(super) gradebook: Option<PathBuf>,
 
-    /// Keep all grades that the roster already has. A difference then gives no exit status 1, but a
+    /// Keep all grades that the roster has, and the edits of its copy. A difference then gives no exit status 1, but a
     /// result in doubt still does [default: replace only the grader's own grade for an earlier upload].
     #[arg(long, requires = "roster")]
     pub(super) keep_grades: bool,
 
-    /// Replace all numbers that the roster already has, also those that somebody has entered.
+    /// Replace all numbers in the roster and its copy, also those that somebody has entered.
     #[arg(long, requires = "roster", conflicts_with = "keep_grades")]
     pub(super) replace_grades: bool,
 

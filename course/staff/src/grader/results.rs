@@ -185,7 +185,7 @@ impl Results {
         let mut is_complete = missing.is_empty() && doubts.is_empty();
         if let Some(gradebook) = &self.gradebook {
             let filled = gradebook.fill(&uploads, self);
-            to.write(&gradebook.path, filled.table.to_bytes(), |_, _| None)?;
+            gradebook.write(to, &filled)?;
             for message in filled.messages {
                 printing::error_line!("{message}");
             }

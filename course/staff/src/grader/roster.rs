@@ -166,6 +166,17 @@ impl Roster {
         words.join(", ")
     }
 
+    /// Returns a text that finds the student again in a copy of the roster.
+    pub(super) fn key(&self, row: usize) -> String {
+        let values = |fields: &[Field]| {
+            let cells =
+                |&field| self.cells(row, field).into_iter().map(move |it| index_key(field, it).1);
+            Vec::from_iter(fields.iter().flat_map(cells)).join(", ")
+        };
+        let own = values(&[&Field::IDS[..], &[Field::Name]].concat());
+        if own.is_empty() { values(&[Field::File, Field::Group, Field::Team]) } else { own }
+    }
+
     pub(super) fn team_name(&self, row: usize) -> Option<&str> {
         let [name] = self.cells(row, Field::Team)[..] else { return None };
         Some(name)

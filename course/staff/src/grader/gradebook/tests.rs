@@ -131,6 +131,62 @@ fn the_grader_replaces_only_its_own_grade_for_an_earlier_upload() {
 }
 
 #[test]
+fn a_grade_that_is_edited_in_the_copy_stays() {
+    let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "6"), ("c.zip", "9")]);
+    let roster = b"ID,Grade,Notes\na,,\nb,,\nc,8,\n007,,\n";
+    let merge = |class: &Class, options: &[&str]| {
+        let (status, copy) = class.merge(roster, options).unwrap();
+        (status, String::from_utf8(copy).unwrap().replace("ID,Grade,Notes\n", ""))
+    };
+    assert_eq!(merge(&class, &[]), (1, "a,30,\nb,6,\nc,8,\n007,,\n".into()));
+    // A spreadsheet has sorted the rows, and changed the notation.
+    let edited = "ID;Grade;Notes\n7;5;\nc;7;\nb;6,00;\na;25;late\n";
+    fs::write(class.path("roster-graded.csv"), edited).unwrap();
+    class.grade(&[("b.zip", "12")]);
+    for (options, status) in [(&[][..], 1), (&["--keep-grades"], 0), (&["--overwrite"], 1)] {
+        assert_eq!(merge(&class, options), (status, "a,25,late\nb,12,\nc,7,\n007,5,\n".into()));
+    }
+    for options in [&["--replace-grades"][..], &["--replace-grades", "--overwrite"]] {
+        assert_eq!(merge(&class, options), (0, "a,30,late\nb,12,\nc,9,\n007,5,\n".into()));
+    }
+    // The instructor refuses the second upload.
+    fs::write(class.path("roster-graded.csv"), "ID,Grade\nb,6\n").unwrap();
+    assert_eq!(merge(&class, &["--keep-grades"]).1, "a,30,\nb,6,\nc,8,\n007,,\n");
+    assert_eq!(merge(&class, &[]).1, "a,30,\nb,6,\nc,8,\n007,,\n");
+}
+
+#[test]
+fn an_edit_without_a_place_in_the_new_copy_is_reported_and_backed_up() {
+    for (edited, sheet) in [
+        ("ID,Grade\na,25\n", "ID,Grade\na,30\nb,\n"),
+        ("ID,Grade\na,30\nb,25\n", "ID,Grade\na,<30>\n"),
+        ("ID,Grade\na,25,5\n", "ID,Grade\na,<30>\nb,\n"),
+    ] {
+        let class = Class::new(&[("a.zip", "30")]);
+        class.assert_fills(&[], 0, "ID,Grade\na,<30>\nb,\n");
+        fs::write(class.path("roster-graded.csv"), edited).unwrap();
+        class.assert_fills(&["--keep-grades"], 1, sheet);
+        assert_eq!(fs::read_to_string(class.path("roster-graded.csv.~1~")).unwrap(), edited);
+    }
+}
+
+#[test]
+fn a_stored_copy_keeps_each_number_that_may_be_an_edit() {
+    let origins = r#"[[["a","Grade"],{"roster":"","written":"25"}],
+        [["b","Grade"],{"roster":"","written":null}]]"#;
+    // Earlier releases wrote no hidden file.
+    for (origins, sheet) in [(None, "a,<25>\nb,<12>"), (Some(origins), "a,<30>\nb,<6>")] {
+        let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "6")]);
+        class.grade(&[("b.zip", "12")]);
+        fs::write(class.path("roster-graded.csv"), "ID,Grade\na,25\nb,6\n").unwrap();
+        if let Some(origins) = origins {
+            fs::write(class.path(".roster-graded.csv.json"), origins).unwrap();
+        }
+        class.assert_fills(&[], 1, &format!("ID,Grade\n{sheet}\n"));
+    }
+}
+
+#[test]
 fn a_result_in_doubt_changes_no_cell() {
     let mut class = Class::new(&[("a.zip", "30"), ("c.zip", "15")]);
     class.results.submissions[0].doubts = Some(vec![Kind::Static.because("it has a static")]);
