@@ -14,6 +14,7 @@ use crate::driver::single_run::{Replay, RunSetup, StuckReporter, Test, run_once}
 use crate::driver::step_consumers::StepConsumers;
 use crate::driver::{full_report, suite};
 use crate::program::early_exit;
+use crate::program::invocation::invocation;
 use crate::report::failure_groups::Delivery;
 use crate::report::outcome::{FailedRun, Outcome, PassedRun};
 use crate::report::server_states::{Coverage, Window};
@@ -70,7 +71,7 @@ pub(super) fn is_useful(test: &Test, first: &Outcome) -> bool {
     match first {
         Outcome::Passed(passed) => is_search && passed.run.options.runs == 1,
         Outcome::Failed(_) if RunOptions::edits().stop.is_some() => false,
-        Outcome::Failed(_) if record::line::is_count_only() => false,
+        Outcome::Failed(_) if invocation().is_count_only => false,
         Outcome::Failed(failed) => {
             is_search || failed.details.wants_replay || needs_summary(failed)
         }

@@ -25,6 +25,9 @@ pub(crate) struct Invocation {
     pub(crate) stderr_is_terminal: bool,
     /// Whether a person has started the tests with Cargo, and watches them at a terminal.
     pub(crate) is_watched: bool,
+    /// Whether dstest only counts the failures. The tester then neither replays a run nor parses
+    /// the lab's sources, which take many times as long as a short run.
+    pub(crate) is_count_only: bool,
     /// The tests that the arguments match, including those that libtest ignores.
     matching_tests: Once<Option<Vec<String>>>,
 }
@@ -38,6 +41,7 @@ pub(crate) fn invocation() -> &'static Invocation {
         it.package = env::var("CARGO_PKG_NAME").ok();
         it.package_dir = env::var_os("CARGO_MANIFEST_DIR").map(PathBuf::from);
         it.is_uncaptured |= env::var_os("RUST_TEST_NOCAPTURE").is_some_and(|value| value != "0");
+        it.is_count_only = env::var_os(record::line::COUNT_ONLY_VAR).is_some();
         it.stderr_is_terminal = io::stderr().is_terminal();
         it.is_watched = it.stderr_is_terminal
             && io::stdout().is_terminal()

@@ -151,7 +151,7 @@ pub(super) fn find_lints(failed: &FailedRun) -> Lints {
     let has_report = failed.finding.kind != FailureKind::Todo && RunOptions::edits().stop.is_none();
     // A search replaces the report, and parsing the sources would be a third of its time.
     let is_search = !failed.explanation.matches.is_empty();
-    if failed.run.is_virtual() && has_report && !is_search && !record::line::is_count_only() {
+    if failed.run.is_virtual() && has_report && !is_search && !invocation().is_count_only {
         slips::find()
     } else {
         Lints::default()

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use slips::Functions;
 
+use crate::program::invocation::invocation;
 use crate::report::steps::is_under_test;
 use tester_core::run::locks::Shared;
 
@@ -16,7 +17,7 @@ const HIDDEN_FOLDER_VAR: &str = "TESTER_HIDDEN_FOLDER";
 /// Simplifies the path of each location, and appends the function name unless it is there already.
 /// The line may name `files` without their folders.
 pub(crate) fn with_functions(line: &str, files: &[String]) -> String {
-    if !line.contains(".rs:") || record::line::is_count_only() {
+    if !line.contains(".rs:") || invocation().is_count_only {
         return line.to_owned();
     }
     let hidden = std::env::var(HIDDEN_FOLDER_VAR).unwrap_or_default();
