@@ -10,7 +10,7 @@ fn junit_has_a_case_per_test() {
     let sandbox = Sandbox::new();
     sandbox.run("-n 10 --seed-start 0 2A fails_2B --junit out.xml").assert(1, &[]);
     let xml = sandbox.read("out.xml");
-    assert!(xml.contains("tests=\"3\" skipped=\"0\" failures=\"1\""), "{xml}");
+    assert!(xml.contains("tests=\"3\" skipped=\"0\" errors=\"0\" failures=\"1\""), "{xml}");
     assert!(xml.contains("<failure message=\"1 of 10 runs failed: server 7 is lost"), "{xml}");
 }
 

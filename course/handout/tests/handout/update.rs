@@ -231,7 +231,7 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
 
         for edited in [
             pruned.replace("# The usual", "# My note.\n# The usual"),
-            pruned.replace("libc = \"0.2\"", "libc = \"0.1\""),
+            pruned.replace("strsim = \"0.11\"", "strsim = \"0.10\""),
             pruned.replace("lto = \"off\"\n", ""),
         ] {
             workspace.write("Cargo.toml", &edited);
