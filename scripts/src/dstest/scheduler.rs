@@ -10,7 +10,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use crate::runner::Seeds;
+use toolbox::runner::Seeds;
 
 const TARGET_CHUNK_SECONDS: f64 = 0.5;
 
@@ -131,7 +131,7 @@ impl Scheduler {
         size.min(queue.waiting_runs().div_ceil(self.policy.workers)).max(1)
     }
 
-    /// Records whether a test [is batchable](crate::runner::Outcome::is_batchable).
+    /// Records whether a test [is batchable](toolbox::runner::Outcome::is_batchable).
     pub(crate) fn set_batchable(&mut self, test: usize, is_batchable: bool) {
         self.queues[test].is_batchable = is_batchable;
     }
@@ -149,6 +149,10 @@ impl Scheduler {
         queue.finished_runs += ran;
         // Time without a finished run would distort the mean.
         queue.seconds_spent += if ran > 0 { took.as_secs_f64() } else { 0.0 };
+    }
+
+    pub(crate) fn waiting_runs(&self, test: usize) -> u64 {
+        self.queues[test].waiting_runs()
     }
 
     /// Estimates the time left. A run of one test can take a thousand times longer
