@@ -91,7 +91,7 @@ impl BuiltTests {
         if labs.is_empty() {
             bail!("{} has no lab {PACKAGE}", printing::escaped_name(&root));
         }
-        let tests = tests_for_year(&workspace.tests(&labs)?)?;
+        let tests = tests_for_year(&workspace.copied_tests(&labs, Default::default)?)?;
         let stop = StopFlag::on_signals()?;
         let runner =
             Runner::new(Clock::Real, None, stop).context("cannot create a temporary folder")?;

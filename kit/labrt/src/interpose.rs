@@ -19,8 +19,8 @@ use std::cell::Cell;
 use std::hash::RandomState;
 use std::time::Duration;
 
-use crate::beside;
 use crate::sim::{self, Sim};
+use crate::unobserved;
 
 thread_local! {
     /// False while a different OS thread may use or free this thread's simulation.
@@ -68,7 +68,8 @@ pub(crate) fn init_hash_keys() {
 
 /// Returns the run's start as a std `Instant`, if the hooks give the caller virtual time.
 pub(crate) fn start_of_run() -> Option<std::time::Instant> {
-    if !cfg!(feature = "hooks") || (sim::current().is_none() && beside::frozen_time().is_none()) {
+    if !cfg!(feature = "hooks") || (sim::current().is_none() && unobserved::frozen_time().is_none())
+    {
         return None;
     }
     LAST_CLOCK_READING.set(None);

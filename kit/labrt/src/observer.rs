@@ -10,7 +10,8 @@ use crate::trace::recorder::Recorder;
 /// about the run that cannot continue.
 pub type OnStuck = Box<dyn FnOnce(Run<()>) + Send>;
 
-/// Observes a run, and has no effect on it. In real time, only the printer is used.
+/// Observes a run, and has no effect on it. A run in real time has no recorder, and counts as
+/// stuck only if it is out of memory.
 #[derive(Default)]
 pub struct Observer {
     /// Called for every step of the run.

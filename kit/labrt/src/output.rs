@@ -4,10 +4,10 @@ use std::cell::RefCell;
 use std::panic::Location;
 use std::sync::{Arc, OnceLock};
 
-/// Receives each text that a run prints, with its call site.
-pub type Printer = Arc<dyn Fn(&'static Location<'static>, &str) + Send + Sync>;
+/// Receives each text that a run prints, with the file and the line of its macro.
+pub type Printer = Arc<dyn Fn((&'static str, u32), &str) + Send + Sync>;
 
-type Copier = fn(&'static Location<'static>, &str);
+type Copier = fn((&'static str, u32), &str);
 
 thread_local! {
     /// Each OS thread of a run inherits this from the thread that starts it.
@@ -34,15 +34,16 @@ pub fn copy_other_text(copier: Copier) {
 #[track_caller]
 pub fn offer(text: &str) -> bool {
     let is_kept = crate::thread::program().is_some_and(|program| program.prints(text));
-    if is_kept || crate::beside::is_repeated() {
+    if is_kept || crate::unobserved::is_repeated() {
         return false;
     }
+    let site = (Location::caller().file(), Location::caller().line());
     if let Some(printer) = printer() {
-        printer(Location::caller(), text);
+        printer(site, text);
         return false;
     }
     if let Some(copier) = COPIER.get() {
-        copier(Location::caller(), text);
+        copier(site, text);
     }
     true
 }

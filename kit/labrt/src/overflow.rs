@@ -35,6 +35,7 @@ fn handle_fault(address: usize, may_allocate: bool) {
             printing::raw_to_stderr(message.text());
         }
         if sim.report_overflow(overflow) {
+            platform::end_process_after(REPORT_TIMEOUT);
             // The watchdog resolves the calls, because that needs more stack than the handler has.
             let calls = may_allocate.then(std::backtrace::Backtrace::force_capture);
             _ = sim.heartbeat().overflow_calls.set(calls);

@@ -53,7 +53,8 @@ use {windows as family, windows as os};
 #[cfg(not(target_os = "linux"))]
 pub(crate) use corosensei::stack::DefaultStack as Stack;
 pub(crate) use family::{
-    guard_size, on_fault, peak_memory, process_cpu, thread_cpu, with_signal_stack,
+    end_process_after, guard_size, on_fault, peak_memory, process_cpu, thread_cpu,
+    with_signal_stack,
 };
 #[cfg(target_os = "linux")]
 pub(crate) use linux_stack::Stack;

@@ -28,7 +28,7 @@ use parking_lot::Mutex;
 use printing::Shell;
 
 use crate::backtrace::{self, Backtrace, frame_owner};
-use crate::config::Config;
+use crate::config::{Clock, Config};
 use crate::failure::Failure;
 use crate::observer::OnStuck;
 use crate::outcome::Run;
@@ -110,6 +110,11 @@ pub(crate) fn watch(
     let heartbeat = Arc::new(Heartbeat::new(test_name, config, replay, on_stuck));
     HEARTBEATS.lock().push(Arc::downgrade(&heartbeat));
     heartbeat
+}
+
+/// Applies [`Config::memory`] to this process from now on, even while it executes no run.
+pub fn watch_memory(config: &Config) {
+    std::mem::forget(watch("", &Config { clock: Clock::Real, ..config.clone() }, false, None));
 }
 
 /// Describes the threads of this process that wait in the program's code. The first

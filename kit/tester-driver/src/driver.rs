@@ -61,7 +61,7 @@ pub(crate) fn run_test(test: &Test, options: &RunOptions, alone: bool) {
         early_exit::end_process(2);
     }
     if RunOptions::query().is_some() {
-        labrt::beside::hide_lines();
+        labrt::unobserved::hide_lines();
     }
     ALLOCATOR_SETUP.get_or_init(tester_core::platform::keep_freed_memory);
     logging::install(options);
@@ -201,6 +201,9 @@ fn run_checked(
         let first = run_once(test, options, setup);
         if options.check && is_virtual { determinism::check(test, first) } else { first }
     };
+    if invocation().shows_output() {
+        printing::raw_to_captured_stderr(&outcome.run().printed.text);
+    }
     test.stop_if_rebuilt();
     outcome
 }
@@ -222,8 +225,9 @@ fn choose_delivery(test: &Test, outcome: &Outcome) -> Delivery {
 
 /// Prints the `Passed` line, the warnings and the failure report, and stores the result.
 fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome, delivery: &Delivery) {
-    // libtest keeps the text of all runs of a batch, so it gets only what it will show.
-    if outcome.failure().is_some() || outcome.run().options.runs == 1 || invocation().shows_output()
+    // libtest would keep the text of all runs of a batch, although it shows none that passes.
+    if !invocation().shows_output()
+        && (outcome.failure().is_some() || outcome.run().options.runs == 1)
     {
         printing::raw_to_captured_stderr(&outcome.run().printed.text);
     }
@@ -329,7 +333,7 @@ fn stuck_reporter(test: &Test, lines: &Arc<TestLines>) -> StuckReporter {
         if let Some(failed) = outcome.failed() {
             suite::with(|suite| suite.failures.add(failed, false));
         }
-        console::print_raw(&suite::with(|suite| suite.captured_output()));
+        console::print_raw(&suite::with(|suite| suite.captured_output(outcome.failed())));
         report_outcome(&test, &lines, &outcome, &Delivery::Now);
         write_bundle(&test, &outcome, false);
         early_exit::print_final_output();

@@ -215,7 +215,10 @@ impl thread::Program for Program {
         let has_room = self.machine.journal.with(|journal| journal.has_room_for(text));
         for line in text.lines().filter(|line| !line.trim().is_empty()) {
             // A replay would show all lines again, and a search shows only its matches.
-            if is_shown && !labrt::replaying() && !labrt::beside::is_repeated() && !self.has_ended()
+            if is_shown
+                && !labrt::replaying()
+                && !labrt::unobserved::is_repeated()
+                && !self.has_ended()
             {
                 let now = crate::journal::now();
                 // This may be a child process, whose captured output is discarded.

@@ -452,6 +452,11 @@ impl<'a> ReportView<'a> {
             let Step { at, who, .. } = &self.tasks.steps[index];
             lines.push(format!("  {at:.3} {who}: {}", without_middle(&plain(line), LINE_CHARS)));
         }
+        if !self.tasks.journal.has_all_prints() {
+            let title =
+                "the last lines of the first MiB (libtest has later ones; --nocapture shows all):";
+            return with_title(title, lines);
+        }
         with_title("the last printed lines (--nocapture shows all):", lines)
     }
 
@@ -459,10 +464,6 @@ impl<'a> ReportView<'a> {
     /// first. The list ends at the error, but it also has the lines that the failing process prints
     /// directly afterwards, such as "no such file".
     fn last_prints(&self, is_wanted: impl Fn(Actor) -> bool) -> Vec<(usize, &'a str)> {
-        // The run then has the last lines, and libtest shows them.
-        if !self.tasks.journal.has_all_prints() {
-            return Vec::new();
-        }
         let last_actor = self.steps.last().map(|step| step.who);
         let mut prints = Vec::new();
         for (index, step) in self.tasks.steps.iter().enumerate() {

@@ -69,7 +69,7 @@ impl Gradebook {
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
         let (team_warnings, undecided) = matches.team_warnings();
-        let edits = Edits::find(self);
+        let edits = Edits::find(self, results);
         let mut messages = edits.lost.clone();
         messages.extend(
             [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat(),
@@ -156,12 +156,12 @@ impl Gradebook {
         let old = filled.table.get(row, self.column.index).to_owned();
         let cell = Cell::parse(&old);
         let Edits { cells, are_certain, .. } = &filled.edits;
-        let is_own =
-            own.contains(&cell) && !(*are_certain && cells.contains_key(&(row, self.column.index)));
+        let is_edit = cells.contains_key(&(row, self.column.index));
+        let is_own = own.contains(&cell) && if is_edit { !are_certain } else { !self.keeps_grades };
         match cell {
             Cell::Empty => {}
             _ if cell == Cell::parse(&new) => return true,
-            Cell::Grade(_) if self.replaces_grades || is_own && !self.keeps_grades => {
+            Cell::Grade(_) if self.replaces_grades || is_own => {
                 filled.messages.push(format!("warning: {student} changes from {old} to {new}"));
             }
             _ => {

@@ -28,7 +28,7 @@ impl OsThread {
         OsThread(unsafe { libc::pthread_mach_thread_np(libc::pthread_self()) })
     }
 
-    /// Leaks the list and the port references: only the report of a hung test calls this.
+    /// Leaks the list and the port references: only a test that hangs or fills the memory calls this.
     pub(crate) fn all() -> Vec<Self> {
         let (mut ports, mut count) = (std::ptr::null_mut(), 0);
         // SAFETY: if the call succeeds, `ports` points to `count` ports.

@@ -35,6 +35,12 @@ pub(crate) fn peak_memory() -> u64 {
     usage.ru_maxrss as u64 * if cfg!(target_os = "macos") { 1 } else { 1024 }
 }
 
+/// Ends the process after this time, even if all of its threads hang.
+pub(crate) fn end_process_after(time: Duration) {
+    // SAFETY: the call uses no pointer.
+    unsafe { libc::alarm(time.as_secs() as u32) };
+}
+
 fn cpu_clock(clock: libc::clockid_t) -> Duration {
     let mut time = libc::timespec { tv_sec: 0, tv_nsec: 0 };
     // SAFETY: the pointer points to our own timespec.

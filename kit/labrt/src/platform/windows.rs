@@ -37,6 +37,9 @@ pub(crate) fn process_cpu() -> Duration {
     .sum()
 }
 
+/// Does nothing, because the fault handler takes no backtrace here, and so cannot hang.
+pub(crate) fn end_process_after(_: Duration) {}
+
 pub(crate) fn peak_memory() -> u64 {
     let mut counters = PROCESS_MEMORY_COUNTERS::default();
     let size = size_of_val(&counters) as u32;

@@ -2,14 +2,14 @@
 
 use super::scheduler::Phase;
 use super::{CallSite, Sim, Slot};
-use crate::beside;
 use crate::steps::{self, ActionKind, Watcher};
 use crate::trace::kind::{FIELDS, Kind};
 use crate::trace::recorder::Origin;
+use crate::unobserved;
 
 impl Sim {
     pub(crate) fn record(&self, kind: &'static Kind, numbers: &[u64; FIELDS], site: CallSite) {
-        beside::note_side_effect();
+        unobserved::note_side_effect();
         self.scheduler.borrow_mut().record(Origin::Event, kind, numbers, site);
     }
 

@@ -3,9 +3,9 @@
 use std::fmt;
 
 use super::{Mutex, MutexGuard, peeking};
-use crate::beside;
 use crate::monitor::Monitor;
 use crate::sim::{self, ThreadOperation};
+use crate::unobserved;
 
 /// A mutex that threads get in the order of their calls of [`lock`](Self::lock).
 #[derive(Default)]
@@ -40,7 +40,7 @@ impl<T: ?Sized> FairMutex<T> {
     /// Waits until all earlier callers have had the lock, and takes it.
     #[track_caller]
     pub fn lock(&self) -> MutexGuard<'_, T> {
-        if beside::frozen_time().is_some() {
+        if unobserved::frozen_time().is_some() {
             return self.mutex.lock(); // A report must not wait.
         }
         sim::scheduling_point(ThreadOperation::Lock);

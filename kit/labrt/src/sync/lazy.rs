@@ -6,8 +6,8 @@ use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::OnceLock;
-use crate::beside;
 use crate::sim::{self, Sim, ThreadOperation};
+use crate::unobserved;
 
 /// Like std's `LazyLock`, but every simulation has a value of its own. Otherwise a `static`
 /// would make a run depend on the runs before it, and parallel tests would wait for each
@@ -58,7 +58,7 @@ impl<T, F> LazyLock<T, F> {
 
     /// Returns the cell for the caller's simulation.
     fn cell(&self) -> &OnceLock<T> {
-        let Some(run) = sim::current().map(Sim::id).or(beside::peeked_sim_id()) else {
+        let Some(run) = sim::current().map(Sim::id).or(unobserved::peeked_sim_id()) else {
             return &self.real_value;
         };
         let mut sim_values = self.sim_values.lock().unwrap_or_else(PoisonError::into_inner);

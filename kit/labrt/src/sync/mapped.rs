@@ -95,7 +95,7 @@ macro_rules! mapped_guard {
 
         $(impl<T: ?Sized> DerefMut for $mapped<'_, T> {
             fn deref_mut(&mut self) -> &$mut T {
-                crate::beside::note_side_effect();
+                crate::unobserved::note_side_effect();
                 &mut self.inner
             }
         })?

@@ -267,7 +267,7 @@ impl<T: ?Sized> Deref for RwLockWriteGuard<'_, T> {
 
 impl<T: ?Sized> DerefMut for RwLockWriteGuard<'_, T> {
     fn deref_mut(&mut self) -> &mut T {
-        crate::beside::note_side_effect();
+        crate::unobserved::note_side_effect();
         self.inner.as_mut().expect(LOCK_HELD)
     }
 }

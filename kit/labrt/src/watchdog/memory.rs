@@ -72,8 +72,8 @@ fn report(runs: &[Arc<Heartbeat>], thread: OsThread, peak: u64) -> ! {
     IS_OUT_OF_MEMORY.store(true, Relaxed);
     slow_down_other_threads();
     // In real time, a run has many threads, and its heartbeat knows only the first.
-    let run = runs.iter().find(|run| run.thread() == thread);
-    let run = run.or(runs.iter().find(|run| !run.is_simulated));
+    let run = runs.iter().find(|run| run.is_simulated && run.thread() == thread);
+    let run = run.or(runs.iter().rfind(|run| !run.is_simulated));
     let Snapshot { thread, activity, time, frames, .. } = typical_snapshot(thread);
     let frames = backtrace::filter_frames(&frames);
     let thread = if thread.is_empty() { activity.label } else { thread };

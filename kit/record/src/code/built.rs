@@ -88,7 +88,7 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     let mut changes = Changes::default();
     // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
-    let mut fresh_in_newer_build = BTreeSet::new();
+    let (mut differing, mut matching) = (Vec::new(), BTreeSet::new());
     for dep_info in &dep_infos {
         let (Some(read), Ok(text)) = (modified_time(dep_info), fs::read_to_string(dep_info)) else {
             continue;
@@ -97,6 +97,8 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
         let names = names.filter_map(|line| line.strip_suffix(':'));
         let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
         let (changed, is_certain) = changed_since(dep_info, read, &sources);
+        // The binary uses one of the builds that are not newer than itself.
+        let may_be_used = modified_time(&own).is_none_or(|linked| read <= linked);
         if sources.iter().any(|source| modified_time(source).is_none_or(|time| time > read)) {
             // A list begins with the crate's root. An older build may list a file that is gone.
             let is_superseded = *dep_info != own && in_newer_build.contains(&sources[0]);
@@ -104,19 +106,22 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
             changes.is_edited |= has_edit && !is_superseded;
         } else {
             for source in &changed {
-                if is_certain && (*dep_info == own || !fresh_in_newer_build.contains(source)) {
-                    changes.stale = Some(source.clone());
-                }
                 // The clock of the file system may be ahead of ours.
                 let time = SystemTime::now().max(read + Duration::from_millis(1));
                 let file = File::options().append(true).open(source);
-                let _ = file.or_else(|_| File::open(source)).and_then(|it| it.set_modified(time));
+                let touched =
+                    file.or_else(|_| File::open(source)).and_then(|it| it.set_modified(time));
+                // In a read-only folder, the next build would miss the change again.
+                if is_certain && may_be_used && touched.is_ok() {
+                    differing.push(source.clone());
+                }
                 changes.missed.push(source.clone());
             }
         }
-        fresh_in_newer_build.extend(sources.iter().filter(|it| !changed.contains(it)).cloned());
+        matching.extend(sources.iter().filter(|it| may_be_used && !changed.contains(it)).cloned());
         in_newer_build.extend(sources);
     }
+    changes.stale = differing.into_iter().find(|source| !matching.contains(source));
     changes
 }
 

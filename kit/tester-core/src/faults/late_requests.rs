@@ -25,7 +25,7 @@ pub struct LateRequests {
 }
 
 impl LateRequests {
-    /// The [extra requirement](crate::Context::asks_more) of a test with such requests.
+    /// The [extra requirement](crate::run::context::report_input::Report::asks_more) of a test with such requests.
     pub const RULE: &str = "a request can arrive again seconds later, after newer requests";
 
     /// Makes a duplicate arrive only after the original. A service without duplicate detection

@@ -36,7 +36,7 @@ pub enum Observation<'a, V> {
     /// A call returns the reply of a peer.
     #[expect(missing_docs, reason = "the variant explains its fields")]
     Answer { thread: u32, peer: usize, request: Request, reply: Json },
-    /// The argument of [`Context::note_for_comparison`](crate::Context::note_for_comparison).
+    /// The argument of [`note_for_comparison`](crate::run::context::RunState::note_for_comparison).
     Note(&'a dyn Any),
 }
 

@@ -3,20 +3,16 @@
 //! libtest keeps all of a test's output, which a `println!` in a polling loop turns into gigabytes.
 //! It also shows nothing if the process ends before the last test.
 
-use std::panic::Location;
-
 use serde::{Deserialize, Serialize};
 
 use crate::run::allocator::outside_run;
 
-/// The number of bytes that are kept from the beginning, and again from the end.
-const KEPT_BYTES: usize = 512 << 10;
+/// A file and a line.
+type CallSite = (&'static str, u32);
 
-type CallSite = &'static Location<'static>;
-
-/// Collects text.
+/// Collects text, and keeps `KEPT_BYTES` of its beginning and of its end.
 #[derive(Default)]
-pub struct PrintBuffer {
+pub struct PrintBuffer<const KEPT_BYTES: usize = { 512 << 10 }> {
     first: String,
     last: String,
     cut_lines: usize,
@@ -32,7 +28,7 @@ pub struct Printed {
     pub note: Option<String>,
 }
 
-impl PrintBuffer {
+impl<const KEPT_BYTES: usize> PrintBuffer<KEPT_BYTES> {
     /// Adds the text of one print macro. Tests of memory do not count it.
     pub fn add(&mut self, site: CallSite, text: &str) {
         outside_run(|| {
@@ -61,20 +57,21 @@ impl PrintBuffer {
         self.last.drain(..end);
     }
 
-    /// Removes and returns all that is kept.
-    pub fn take(&mut self) -> Printed {
+    /// Returns all that is kept. This frees nothing, because after a stack overflow the allocator of
+    /// the run's thread may be locked.
+    pub fn printed(&mut self) -> Printed {
         if self.last.len() > KEPT_BYTES {
             self.cut();
         }
-        let PrintBuffer { first, last, cut_lines, bytes_by_site } = std::mem::take(self);
+        let PrintBuffer { first, last, cut_lines, bytes_by_site } = &*self;
         let busiest =
-            bytes_by_site.iter().max_by_key(|(_, bytes)| *bytes).filter(|_| cut_lines > 0);
-        let note = busiest.map(|(site, _)| {
-            let file = printing::with_slashes(site.file());
-            format!("{cut_lines} printed lines are left out; {file}:{} prints most", site.line())
+            bytes_by_site.iter().max_by_key(|(_, bytes)| *bytes).filter(|_| *cut_lines > 0);
+        let note = busiest.map(|((file, line), _)| {
+            let file = printing::with_slashes(file);
+            format!("{cut_lines} printed lines are left out; {file}:{line} prints most")
         });
         let gap = note.as_ref().map(|note| format!("\n... {note}; --nocapture shows all ...\n\n"));
-        Printed { text: first + &gap.unwrap_or_default() + &last, note }
+        Printed { text: format!("{first}{}{last}", gap.unwrap_or_default()), note }
     }
 }
 
@@ -84,29 +81,28 @@ mod tests {
 
     #[test]
     fn keeps_whole_lines_of_both_ends_and_counts_the_rest() {
-        let mut buffer = PrintBuffer::default();
-        buffer.add(Location::caller(), "begin\n");
-        let busy = Location::caller();
+        let mut buffer = <PrintBuffer>::default();
+        buffer.add(("a.rs", 1), "begin\n");
         for number in 0..300_000 {
-            buffer.add(busy, &format!("é {number:08}\n"));
+            buffer.add(("busy.rs", 7), &format!("é {number:08}\n"));
         }
-        let Printed { text, note } = buffer.take();
+        let Printed { text, note } = buffer.printed();
         assert!(text.starts_with("begin\né 00000000\n") && text.ends_with("\né 00299999\n"));
         let kept = text.lines().filter(|line| line.starts_with("é ") && line.len() == 11).count();
         assert_eq!(text.lines().count(), kept + 4, "the first line, and the gap");
         assert!((80_000..90_000).contains(&kept), "{kept}");
-        let (cut, file, line) = (300_000 - kept, file!().replace('\\', "/"), busy.line());
+        let cut = 300_000 - kept;
         assert_eq!(
             note.unwrap(),
-            format!("{cut} printed lines are left out; {file}:{line} prints most")
+            format!("{cut} printed lines are left out; busy.rs:7 prints most")
         );
     }
 
     #[test]
     fn text_without_line_ends_is_bounded_too() {
-        let mut buffer = PrintBuffer::default();
-        buffer.add(Location::caller(), &"é".repeat(5_000_001));
-        let Printed { text, note } = buffer.take();
+        let mut buffer = <PrintBuffer>::default();
+        buffer.add(("a.rs", 1), &"é".repeat(5_000_001));
+        let Printed { text, note } = buffer.printed();
         assert!(note.is_some() && (500_000..530_000).contains(&text.len()), "{}", text.len());
     }
 }

@@ -9,7 +9,7 @@ use record::{FailureKind, Finding};
 use story::{Steps, TraceSummary};
 
 use crate::driver::programs;
-use crate::driver::single_run::Test;
+use crate::driver::single_run::{StuckReporter, Test};
 use crate::driver::suite;
 use crate::program::invocation::invocation;
 use crate::report::outcome::{Counts, Details, Explanation, FailedRun, Outcome, PassedRun, Run};
@@ -41,6 +41,13 @@ impl Collector {
         let buffer = Arc::clone(&self.printed);
         let printer: Printer = Arc::new(move |site, text| buffer.with(|it| it.add(site, text)));
         (!self.is_replay && !invocation().is_uncaptured).then_some(printer)
+    }
+
+    /// Returns the callback through which the watchdog reports a run that cannot finish.
+    pub(super) fn on_stuck(&self, report: StuckReporter) -> labrt::OnStuck {
+        let collector = self.clone();
+        let stuck = Cause::Own(Arc::new(Finding::new(FailureKind::Stuck)));
+        Box::new(move |ended| report(collector.collect(ended, &stuck)))
     }
 
     /// Runs the post-run checks, and returns the outcome of the run.
@@ -118,7 +125,7 @@ impl Collector {
         let context = &self.context;
         let labrt::Run { stats, events, callers, backtraces, notes, .. } = ended;
         let end = (self.options.config.clock == Clock::Virtual).then_some(stats.lab_time);
-        // A description may write debug lines, so it comes before `run`, which takes them.
+        // A description may write debug lines, so it comes before `run`, which reads them.
         let (states, mut descriptions) = context.state().descriptions(end);
         let mut run = self.run(stats, events, inconclusive_checks, true);
         finding.breach = run.violation.as_ref().map(|verdict| verdict.breach.clone());
@@ -210,8 +217,8 @@ impl Collector {
             attachments: context.report().take_attachments(has_bundle && self.keeps_files()),
             warnings: context.state().warnings.get(),
             log_side_effect: context.state().log_side_effect(),
-            log: logging::take_lines(),
-            printed: self.printed.with(PrintBuffer::take),
+            log: logging::pending_lines(),
+            printed: self.printed.with(PrintBuffer::printed),
         }
     }
 }

@@ -14,7 +14,7 @@ use record::{FailureKind, name};
 use crate::driver::suite::{self, Suite};
 use crate::driver::{late_replays, leftovers};
 use crate::program::early_exit;
-use crate::program::invocation::{Invocation, invocation};
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use crate::report::failure_report;
 use crate::report::outcome::Outcome;
@@ -53,13 +53,11 @@ static STOP_LOCK: RunLock = RunLock::new();
 pub(super) fn is_enabled() -> bool {
     cfg!(unix)
         && RunOptions::year().is_some()
-        && is_interactive(invocation())
+        && invocation().is_watched
+        && !invocation().is_uncaptured
+        && invocation().has_only(&HARMLESS_OPTIONS)
         && has_default_runs(RunOptions::from_env())
         && invocation().runs_multiple_tests()
-}
-
-fn is_interactive(invocation: &Invocation) -> bool {
-    invocation.is_watched && !invocation.is_uncaptured && invocation.has_only(&HARMLESS_OPTIONS)
 }
 
 /// Returns whether no variable asks for more runs, longer runs or more details.
@@ -146,7 +144,7 @@ fn stop(unfinished: &[TestName]) {
     // With one test thread, libtest is in the middle of a line.
     console::print("\n");
     late_replays::run();
-    console::print_raw(&suite::with(|suite| suite.captured_output()));
+    console::print_raw(&suite::with(|suite| suite.captured_output(None)));
     early_exit::set_reports(suite::with(|suite| suite.failures.stop(unfinished, &note)));
     early_exit::print_final_output();
     leftovers::remove_all();

@@ -33,9 +33,7 @@ fn before_main() {
     if std::env::args_os().next().is_some() {
         skip_binary::exit_if_no_match();
         restart_if_rewritten();
-        if invocation().is_watched {
-            super::own_tests::watch();
-        }
+        super::own_tests::watch();
     }
     // SAFETY: `print_hint_at_exit` does not unwind, and the process never unloads its code.
     unsafe { libc::atexit(print_hint_at_exit) };

@@ -234,6 +234,7 @@ fn replay_once(
 fn first_run_reporter(first: Outcome) -> StuckReporter {
     Box::new(move |_| {
         if let Some(failed) = first.failed() {
+            console::print_raw(&suite::with(|suite| suite.captured_output(Some(failed))));
             console::print(full_report(failed));
             suite::with(|it| early_exit::set_reports(it.failures.update(failed, &Delivery::Now)));
         }

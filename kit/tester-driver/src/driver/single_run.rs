@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use labrt::time::Duration;
 use labrt::trace::Recorder;
-use labrt::{Cause, Clock, Config, Observer};
-use record::{FailureKind, Finding};
+use labrt::{Clock, Config, Observer};
 
 use crate::driver::collect::Collector;
 use crate::driver::progress::Progress;
@@ -149,9 +148,11 @@ pub(crate) fn run_once(test: &Test, options: &RunOptions, setup: RunSetup) -> Ou
     if test.is_serial {
         memory::begin();
     }
+    let on_stuck = on_stuck.map(|report| collector.on_stuck(report));
+    let observer = Observer { printer: collector.printer(), on_stuck, ..Observer::default() };
     match options.config.clock {
-        Clock::Real => run_in_real_time(&collector, body),
-        Clock::Virtual => simulate(&collector, body, replay, on_stuck),
+        Clock::Real => run_in_real_time(&collector, body, observer),
+        Clock::Virtual => simulate(&collector, body, replay, observer),
     }
 }
 
@@ -176,14 +177,18 @@ fn memory_limit(options: &RunOptions) -> u64 {
     if json_lines::is_graded() { u64::MAX } else { options.config.memory }
 }
 
-fn run_in_real_time(collector: &Collector, body: impl FnOnce() + Send + 'static) -> Outcome {
+fn run_in_real_time(
+    collector: &Collector,
+    body: impl FnOnce() + Send + 'static,
+    observer: Observer,
+) -> Outcome {
     let options = &collector.options;
     let context = collector.context.clone();
     // Capture the bundle's backtraces now, because a real-time run cannot be replayed.
     let backtrace = options.config.backtrace || options.bundle.is_some();
     let config = Config { backtrace, memory: memory_limit(options), ..options.config.clone() };
     let limit = move || context.progress().limit();
-    let (mut ended, cause) = watchdog::run(limit, &config, collector.printer(), body);
+    let (mut ended, cause) = watchdog::run(limit, &config, observer, body);
     // A stop kills the processes of a test, which is no failure of theirs.
     drop(early_stop::delay_stop());
     processes::attribute_failure(&mut ended, &cause);
@@ -197,14 +202,9 @@ fn simulate(
     collector: &Collector,
     body: impl FnOnce() + Send + 'static,
     replay: Option<Replay>,
-    on_stuck: Option<StuckReporter>,
+    observer: Observer,
 ) -> Outcome {
     let Collector { test, options, context, is_replay, .. } = collector;
-    let on_stuck = on_stuck.map(|report| -> labrt::OnStuck {
-        let collector = collector.clone();
-        let stuck = Cause::Own(Arc::new(Finding::new(FailureKind::Stuck)));
-        Box::new(move |ended| report(collector.collect(ended, &stuck)))
-    });
     let stop = RunOptions::edits().stop;
     if stop.is_some() {
         labrt::fork::skip_callers();
@@ -225,8 +225,7 @@ fn simulate(
     let limit = limit.min(stop.unwrap_or(Duration::MAX));
     let seed = test.simulation_seed(options.config.seed);
     let config = Config { limit, seed, memory: memory_limit(options), ..options.config.clone() };
-    let observer =
-        Observer { recorder, printer: collector.printer(), on_stuck, replay: *is_replay };
+    let observer = Observer { recorder, replay: *is_replay, ..observer };
     let (ended, cause) = labrt::run_with_cause(&config, observer, body);
     collector.collect(ended, &cause)
 }

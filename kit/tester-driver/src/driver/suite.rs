@@ -1,9 +1,10 @@
 //! What the tests of this process have found so far.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use record::name;
 
+use crate::driver::own_tests;
 use crate::driver::single_run::Test;
 use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
@@ -11,10 +12,6 @@ use crate::report::failure_groups::Failures;
 use crate::report::outcome::FailedRun;
 use crate::report::warnings::Warnings;
 use tester_core::run::locks::{Once, Shared};
-
-/// The name of each thread that has panicked, and what it has printed. The panic hook writes this,
-/// so it must not need the lock of the suite.
-pub(super) static PANICS: Shared<Vec<(String, String)>> = Shared::new(Vec::new());
 
 /// The state that the tests share. libtest does not expose its own.
 #[derive(Default)]
@@ -33,6 +30,8 @@ pub(super) struct Suite {
     pub(super) postponed: Vec<(Test, FailedRun)>,
     pub(super) failures: Failures,
     pub(super) warnings: Warnings,
+    /// The failed tests whose printed lines have been shown.
+    shown_output: BTreeSet<String>,
     /// The tests that libtest runs in this process, once it has been asked.
     selected: Once<Vec<TestName>>,
 }
@@ -86,15 +85,19 @@ impl Suite {
         tests
     }
 
-    /// Returns what libtest would show of the plain tests that have panicked, and of the tests that
-    /// get a report. It does that only after its last test, so an earlier end must print this.
-    pub(super) fn captured_output(&self) -> String {
-        let mut sections = PANICS.get();
-        sections.retain(|(thread, _)| {
-            self.selected().iter().any(|test| test.path == *thread) && !self.failures.has(thread)
-        });
-        for failed in self.failures.reported().into_iter().rev() {
-            sections.push((failed.run.test.path.clone(), failed.run.printed.text.clone()));
+    /// Returns what libtest has captured, except the lines of failures without a report. libtest
+    /// shows that only after its last test, so an earlier end must print this. `stuck` is a run that
+    /// ends the process. No line is returned twice.
+    pub(super) fn captured_output(&mut self, stuck: Option<&FailedRun>) -> String {
+        let mut sections = Vec::new();
+        for test in self.selected().iter().filter(|test| !self.failures.has(&test.path)) {
+            sections.push((test.path.clone(), own_tests::take(&test.path)));
+        }
+        for FailedRun { run, .. } in self.failures.reported().into_iter().rev().chain(stuck) {
+            let path = &run.test.path;
+            if self.shown_output.insert(path.clone()) {
+                sections.push((path.clone(), own_tests::take(path) + &run.printed.text));
+            }
         }
         let mut output = String::new();
         for (test, text) in sections.iter().filter(|(_, text)| !text.is_empty()) {

@@ -16,7 +16,6 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use labrt::output::Printer;
 use labrt::time::Duration;
 use labrt::{Cause, Config, Failure, Observer, Run};
 use real_crossbeam_channel::{RecvTimeoutError, unbounded};
@@ -30,23 +29,23 @@ const GRACE_PERIOD: Duration = Duration::from_secs(30);
 pub(crate) fn run(
     limit: impl Fn() -> Duration,
     config: &Config,
-    printer: Option<Printer>,
+    observer: Observer,
     body: impl FnOnce() + Send + 'static,
 ) -> (Run<()>, Cause) {
-    run_within(|| limit() + GRACE_PERIOD, config, printer, body)
+    run_within(|| limit() + GRACE_PERIOD, config, observer, body)
 }
 
 fn run_within(
     limit: impl Fn() -> Duration,
     config: &Config,
-    printer: Option<Printer>,
+    observer: Observer,
     body: impl FnOnce() + Send + 'static,
 ) -> (Run<()>, Cause) {
     let (done, wait) = unbounded::<()>();
     let config = config.clone();
     let runner = std::thread::spawn(move || {
         let _done = done;
-        labrt::run_with_cause(&config, Observer { printer, ..Observer::default() }, body)
+        labrt::run_with_cause(&config, observer, body)
     });
     let begin = Instant::now();
     while let Some(left) = limit().checked_sub(begin.elapsed()) {
@@ -82,7 +81,9 @@ mod tests {
     #[test]
     fn run_that_ends_returns_its_result() {
         assert_eq!(
-            run(|| Duration::from_secs(120), &real_time_config(), None, || ()).0.result,
+            run(|| Duration::from_secs(120), &real_time_config(), Observer::default(), || ())
+                .0
+                .result,
             Ok(())
         );
     }
@@ -93,7 +94,7 @@ mod tests {
         let (run, _) = run_within(
             || Duration::from_millis(50),
             &real_time_config(),
-            None,
+            Observer::default(),
             move || {
                 let _ = hold.recv();
             },

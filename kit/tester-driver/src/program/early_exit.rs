@@ -4,6 +4,7 @@
 //! libtest can print a result. `cargo test` would then count all tests as passed.
 
 use std::mem::take;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use crate::program::test_name::TestName;
 use tester_core::platform;
@@ -14,14 +15,15 @@ pub(crate) const FAILURE_STATUS: i32 = 101;
 
 static STATE: Once<Shared<State>> = Once::new();
 
+/// Whether the tester itself ends the process. It has then printed an error.
+static ENDED_BY_TESTER: AtomicBool = AtomicBool::new(false);
+
 /// What the exit handlers need. Its texts are formatted already, because the thread-locals that a
 /// report uses are gone by then.
 #[derive(Clone, Default)]
 struct State {
     running_tests: Vec<String>,
     started_tests: usize,
-    /// Whether the tester itself ends the process. It has then printed an error.
-    is_ended_by_tester: bool,
     reports: FinalReports,
     /// The escaped lines that repeat a broken rule, and the number of seeds that each test runs.
     warning: (String, u64),
@@ -100,7 +102,7 @@ impl Drop for RunningTest {
 
 /// Ends the process after an error that the tester has printed.
 pub(crate) fn end_process(status: i32) -> ! {
-    state().with(|state| state.is_ended_by_tester = true);
+    ENDED_BY_TESTER.store(true, Relaxed);
     print_final_output();
     std::process::exit(status)
 }
@@ -119,7 +121,7 @@ extern "C" fn check_at_exit() {
     if state.running_tests.is_empty() {
         return print_final_output();
     }
-    if state.is_ended_by_tester {
+    if ENDED_BY_TESTER.load(Relaxed) {
         return;
     }
     print_unless_empty(&state.reports.deferred);

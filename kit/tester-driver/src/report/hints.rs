@@ -16,7 +16,7 @@ const MAX_HINTS: usize = 2;
 const UNKNOWN_LINE_HINT: &str = "the optimiser has removed the caller's line. To see it, put \
     #[track_caller] on the function that panics, and on the accessors that call it";
 
-/// The [extra requirement](tester_core::Context::asks_more) of a test that stores large or unusual data.
+/// The [extra requirement](tester_core::run::context::report_input::Report::asks_more) of a test that stores large or unusual data.
 pub const ANY_DATA_RULE: &str = "keys and values are any strings, of any size and in any number";
 
 /// Returns the formatted hints, the most specific first. A hint that would be the same in many

@@ -36,6 +36,7 @@ use tester_core::run::allocator::outside_run;
 use tester_core::run::console;
 use tester_core::run::locks::{RunLock, Shared};
 use tester_core::run::options::RunOptions;
+use tester_core::run::printed::PrintBuffer;
 
 lazy_static! {
     static ref RUST_LOG: Filter = Filter::from_env();
@@ -51,7 +52,7 @@ pub(crate) static LEVEL_LOCK: RunLock = RunLock::new();
 static IS_MUTED: Shared<bool> = Shared::new(false);
 
 /// Lines of the running test that are not written yet.
-static PENDING_LINES: Shared<Vec<u8>> = Shared::new(Vec::new());
+static PENDING_LINES: Shared<Option<PrintBuffer<TAIL_BYTES>>> = Shared::new(None);
 
 /// The clock's time at the start of the run. In virtual time it is zero.
 static START_TIME: Shared<Duration> = Shared::new(Duration::ZERO);
@@ -90,7 +91,7 @@ fn remember_topic(record: &Record<'_>) {
     }
 }
 
-/// The number of bytes of debug lines that a bundle keeps.
+/// The number of bytes of debug lines that a bundle keeps. A report keeps as many of the first too.
 pub(crate) const TAIL_BYTES: usize = 8 << 20;
 
 /// Returns the time since the start of the run, without side effects.
@@ -142,7 +143,7 @@ impl Log for TestLogger {
 
     fn log(&self, record: &Record<'_>) {
         // The macros of the real `log` have evaluated their arguments, but not formatted them.
-        let _line = labrt::beside::Line::begin();
+        let _line = labrt::unobserved::Line::begin();
         remember_topic(record);
         let replaying = labrt::replaying();
         let is_kept =
@@ -151,15 +152,14 @@ impl Log for TestLogger {
             let line = format_line(record);
             outside_run(|| capture_line(line.as_bytes()));
         }
-        let is_new = if replaying { !labrt::beside::is_repeated() } else { !IS_MUTED.get() };
+        let is_new = if replaying { !labrt::unobserved::is_repeated() } else { !IS_MUTED.get() };
         if is_new && (record.level() <= self.verbose || RUST_LOG.matches(record)) {
             let line = format_line(record);
             if self.prints_immediately {
                 printing::to_stderr(line);
             } else {
-                outside_run(|| {
-                    PENDING_LINES.with(|lines| lines.extend_from_slice(line.as_bytes()));
-                });
+                let site = (record.file_static().unwrap_or("?"), record.line().unwrap_or(0));
+                PENDING_LINES.with(|lines| lines.get_or_insert_default().add(site, &line));
             }
         }
     }
@@ -302,7 +302,7 @@ pub(crate) fn take_tail() -> Vec<u8> {
 
 /// Begins a run, and drops the lines of the previous run.
 pub(crate) fn start(options: &RunOptions) {
-    PENDING_LINES.with(Vec::clear);
+    PENDING_LINES.with(Option::take);
     log_names::forget_groups();
     if options.config.clock == Clock::Real {
         REAL_TIME_TAIL.with(|tail| tail.as_mut().map(VecDeque::clear));
@@ -310,7 +310,7 @@ pub(crate) fn start(options: &RunOptions) {
     }
 }
 
-/// Takes the lines of the run that has just ended.
-pub(crate) fn take_lines() -> String {
-    String::from_utf8_lossy(&PENDING_LINES.with(std::mem::take)).into_owned()
+/// Returns the lines of the run that has just ended.
+pub(crate) fn pending_lines() -> String {
+    PENDING_LINES.with(|lines| lines.as_mut().map(|it| it.printed().text)).unwrap_or_default()
 }

@@ -110,7 +110,7 @@ pub(crate) struct Details {
     pub(crate) backtraces: Vec<Backtrace>,
     /// The lines with which a custom report begins.
     pub(crate) facts: Vec<String>,
-    /// The text of [`explain_broken_rule`](tester_core::Context::explain_broken_rule).
+    /// The text of [`explain_broken_rule`](tester_core::run::context::report_input::Report::explain_broken_rule).
     pub(crate) broken_rule: Option<String>,
     /// The lines directly below the failure's message.
     pub(crate) notes: Vec<String>,

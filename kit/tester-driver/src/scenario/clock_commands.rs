@@ -154,8 +154,9 @@ impl Stage {
         parties
     }
 
-    /// Runs the clocks of these parties, and gives each message that is not held its `fate`. Returns
-    /// true as soon as `goal` does, and false at the limit. The remaining messages still wait.
+    /// Runs the clocks of these parties, and lets `decide` route each message that is not held.
+    /// Returns true once `goal` does, and false at the limit. It asks `goal` only after a thread has
+    /// run, and at the limit. The remaining messages still wait.
     ///
     /// Some servers make one call at a time, so a held message would block its link. If no call has
     /// come on such a link when the exchange gets quiet, the held call fails.
@@ -163,7 +164,7 @@ impl Stage {
         &self,
         parties: &[usize],
         limit: Limit,
-        fate: &dyn Fn(&Message) -> DeliveryDecision,
+        decide: &dyn Fn(&Message) -> DeliveryDecision,
         goal: &dyn Fn() -> bool,
     ) -> bool {
         parties.iter().for_each(|&party| self.check_up(party));
@@ -178,11 +179,11 @@ impl Stage {
                 }
                 asked_at = labrt::steps::turns();
             }
-            if self.route_pending(&mut traffic, fate, goal) {
+            if self.route_pending(&mut traffic, decide, goal) {
                 return true;
             }
             if traffic.quiet_time >= QUIET_PERIOD {
-                self.unblock_links(&mut traffic, fate);
+                self.unblock_links(&mut traffic, decide);
             }
             if left.is_zero() || (limit == Limit::Quiet && traffic.quiet_time >= QUIET_PERIOD) {
                 // A lease may have ended by the clock alone.
@@ -205,7 +206,7 @@ impl Stage {
         goal: &dyn Fn() -> bool,
     ) -> bool {
         peers.iter().for_each(|&peer| self.check_up(peer));
-        let fate = DeliveryDecision::of_calls(server, peers, others);
+        let decide = DeliveryDecision::of_calls(server, peers, others);
         for round in 0..4 {
             if round == 1 {
                 self.say("this takes long, so the clocks of the peers run now and then");
@@ -213,7 +214,7 @@ impl Stage {
             if round > 0 {
                 self.advance_clocks(peers, ms(500));
             }
-            if self.exchange(&[server], Limit::Time(ms(3000)), &fate, goal) {
+            if self.exchange(&[server], Limit::Time(ms(3000)), &decide, goal) {
                 return true;
             }
         }
@@ -226,17 +227,17 @@ impl Stage {
         self.fail_held_calls(&|held| held.endpoints().0 == party)
     }
 
-    /// Applies `fate` to the pending messages. Stops and returns true once `goal` holds.
+    /// Applies `decide` to the pending messages. Stops and returns true once `goal` holds.
     fn route_pending(
         &self,
         traffic: &mut Traffic,
-        fate: &dyn Fn(&Message) -> DeliveryDecision,
+        decide: &dyn Fn(&Message) -> DeliveryDecision,
         goal: &dyn Fn() -> bool,
     ) -> bool {
-        self.drop_matching(&|envelope| fate(&envelope.message) == DeliveryDecision::Lost);
+        self.drop_matching(&|envelope| decide(&envelope.message) == DeliveryDecision::Lost);
         let mut arriving = self.queue.with(|queue| {
             queue.take(&|envelope| {
-                !envelope.is_held && fate(&envelope.message) == DeliveryDecision::Arrives
+                !envelope.is_held && decide(&envelope.message) == DeliveryDecision::Arrives
             })
         });
         while let Some(first) = (0..arriving.len()).min_by_key(|&i| arriving[i].route()) {
@@ -252,12 +253,12 @@ impl Stage {
     }
 
     /// Fails the held calls that may block a link of the exchange, once.
-    fn unblock_links(&self, traffic: &mut Traffic, fate: &dyn Fn(&Message) -> DeliveryDecision) {
+    fn unblock_links(&self, traffic: &mut Traffic, decide: &dyn Fn(&Message) -> DeliveryDecision) {
         if std::mem::replace(&mut traffic.has_failed_calls, true) {
             return;
         }
         if self.fail_held_calls(&|held| {
-            fate(&held.message) == DeliveryDecision::Arrives
+            decide(&held.message) == DeliveryDecision::Arrives
                 && traffic.seen_messages.iter().all(|(link, _)| *link != held.endpoints())
         }) {
             traffic.quiet_time = Duration::ZERO;

@@ -43,10 +43,10 @@ pub(super) fn serve(name: TestName, player: &Player, request: &Path) {
     let replay = Replay { recorder: Box::new(|_| {}), state_window: None, truncated_bytes: 0 };
     let on_stuck: StuckReporter =
         Box::new(move |outcome| _ = send_result(&stuck_observer, &outcome));
-    labrt::beside::show_replayed(true);
+    labrt::unobserved::show_replayed(true);
     let setup = RunSetup { replay: Some(replay), on_stuck: Some(on_stuck), ..RunSetup::default() };
     let outcome = run_once(&test, &options, setup);
-    labrt::beside::show_replayed(false);
+    labrt::unobserved::show_replayed(false);
     let report = send_result(&observer, &outcome);
     if let Some(folder) = &options.bundle {
         let written = write_bundle(folder, &test, &outcome, &request.name, &report);

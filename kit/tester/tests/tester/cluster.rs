@@ -6,6 +6,9 @@
 
 use std::sync::Arc;
 
+use labrt::thread;
+use labrt::time::Duration;
+use tester::unstable::Shared;
 use tester::{Cluster, Context, Net, TestNetwork};
 
 use crate::counter::{Counter, get};
@@ -167,5 +170,41 @@ fn two_clusters_share_a_network() {
         assert!(!live_node(&one, 0).reaches(1) && live_node(&other, 0).reaches(1));
         drop(one);
         assert_eq!(get(&end), Some(3), "dropping a cluster removes only its own servers");
+    });
+}
+
+/// Counts how often it is asked. It leads until the end of its lease.
+#[derive(Default)]
+struct Leased {
+    asked: Shared<usize>,
+    lease_end: Shared<Duration>,
+}
+
+impl tester::Node for Leased {
+    fn services(&self) -> Vec<labrpc::Service> {
+        Vec::new()
+    }
+
+    fn kill(&self) {}
+
+    fn is_leader(&self) -> bool {
+        self.asked.with(|count| *count += 1);
+        labrt::time::peek() < self.lease_end.get()
+    }
+}
+
+#[test]
+fn polling_skips_an_idle_follower_but_sees_a_lease_end() {
+    tester::test_in_virtual_time("Test: polls", |ctx| {
+        let cluster = Cluster::new(ctx, 1, Net::Reliable, |_| Leased::default());
+        let node = cluster.node(0).unwrap();
+        assert!(!cluster.leads(0) && !cluster.leads(0));
+        assert_eq!(node.asked.get(), 1);
+        let (elected, lease) = (Arc::clone(&node), Duration::from_secs(1));
+        let elect = move || elected.lease_end.with(|end| *end = labrt::time::peek() + lease);
+        thread::on_behalf_of(Some(0), || thread::spawn(elect)).join().unwrap();
+        assert!(cluster.leads(0));
+        thread::sleep(2 * lease);
+        assert!(!cluster.leads(0));
     });
 }

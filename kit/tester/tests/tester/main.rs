@@ -26,6 +26,8 @@ mod releases;
 mod rules;
 mod run_edits;
 mod search;
+#[cfg(unix)]
+mod stale_build;
 mod summary;
 mod systematic;
 mod teardown;

@@ -3,22 +3,32 @@
 //! A cell that differs from its new value may be an edit, but it may also be an outdated grade, or
 //! come from an outdated roster. So a hidden file beside the gradebook records the origin of each cell.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 use printing::escaped_name;
 use serde::{Deserialize, Serialize};
-use toolbox::files::{self, is_regular_file};
+use toolbox::files::is_regular_file;
 
 use super::Gradebook;
 use crate::grader::csv_table::Table;
 use crate::grader::grade_column::Cell;
+use crate::grader::report::write_file;
+use crate::grader::results::Results;
 use crate::grader::roster::{Field, Roster};
 
 /// The [key](Roster::key) of a student, and the heading of a column.
 type CellName = (String, String);
+
+/// The hidden file.
+#[derive(Default, Serialize, Deserialize)]
+struct Origins {
+    /// The parts that the grades are for.
+    parts: BTreeSet<String>,
+    cells: Vec<(CellName, Origin)>,
+}
 
 /// A cell's entry in the hidden file.
 #[derive(Serialize, Deserialize)]
@@ -29,6 +39,14 @@ struct Origin {
     written: Option<String>,
 }
 
+impl Origin {
+    /// Returns whether the roster can have this value although nobody has entered it since. The
+    /// instructor may have imported the grader's value, and downloaded the roster again.
+    fn explains(&self, value: &str) -> bool {
+        is_same(&self.roster, value) || self.written.as_ref().is_some_and(|it| is_same(it, value))
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Edits {
     /// The edited values, by their row and column in the roster.
@@ -37,12 +55,16 @@ pub(super) struct Edits {
     pub(super) are_certain: bool,
     /// A warning for each edit that has no place in the new gradebook.
     pub(super) lost: Vec<String>,
+    /// The parts that the new gradebook is for.
+    parts: BTreeSet<String>,
 }
 
 impl Edits {
-    pub(super) fn find(gradebook: &Gradebook) -> Self {
+    pub(super) fn find(gradebook: &Gradebook, results: &Results) -> Self {
         let Gradebook { roster, path, column, .. } = gradebook;
-        let mut edits = Edits::default();
+        let tests = results.submissions.iter().flat_map(|grade| &grade.tests);
+        let parts = tests.map(|test| test.part.clone()).collect();
+        let mut edits = Edits { parts, ..Edits::default() };
         if !fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0) {
             return edits;
         }
@@ -55,8 +77,11 @@ impl Edits {
             }
         };
         let stored = fs::read(origins_path(path)).unwrap_or_default();
-        let origins: Vec<(CellName, Origin)> = serde_json::from_slice(&stored).unwrap_or_default();
-        let origins = BTreeMap::from_iter(origins);
+        let Origins { parts, cells } = serde_json::from_slice(&stored).unwrap_or_default();
+        // One roster with a column `Grade` may serve for lab after lab.
+        let is_other_lab =
+            !parts.is_empty() && !edits.parts.is_empty() && parts.is_disjoint(&edits.parts);
+        let origins = BTreeMap::from_iter(cells);
         edits.are_certain = !origins.is_empty();
         let places = named_cells(roster);
         let grade_heading = roster.table.headings()[column.index].trim();
@@ -74,9 +99,12 @@ impl Edits {
                 match places.get(&cell).map(|&(row, at)| (row, at, roster.table.get(row, at))) {
                     None => "the roster has no such cell".to_owned(),
                     Some((.., now)) if is_same(now, value) => continue,
+                    Some(_) if is_other_lab && cell.1 == grade_heading => {
+                        "it is the grade of a different lab".to_owned()
+                    }
                     Some((.., now))
                         if Cell::parse(now) != Cell::Empty
-                            && !origin.is_some_and(|it| is_same(&it.roster, now)) =>
+                            && !origin.is_some_and(|it| it.explains(now)) =>
                     {
                         format!("the roster now has {now}")
                     }
@@ -98,14 +126,14 @@ impl Edits {
         if !is_regular_file(&gradebook.path) {
             return Ok(());
         }
-        let mut origins = Vec::new();
+        let mut origins = Origins { parts: self.parts.clone(), cells: Vec::new() };
         for (cell, (row, at)) in named_cells(&gradebook.roster) {
             let roster = gradebook.roster.table.get(row, at).to_owned();
             let written =
                 (!self.cells.contains_key(&(row, at))).then(|| filled.get(row, at).into());
-            origins.push((cell, Origin { roster, written }));
+            origins.cells.push((cell, Origin { roster, written }));
         }
-        files::write_bytes(&origins_path(&gradebook.path), &serde_json::to_vec(&origins)?)
+        write_file(&origins_path(&gradebook.path), &serde_json::to_vec(&origins)?)
     }
 }
 

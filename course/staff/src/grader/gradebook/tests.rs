@@ -158,7 +158,7 @@ fn a_grade_that_is_edited_in_the_copy_stays() {
 #[test]
 fn an_edit_without_a_place_in_the_new_copy_is_reported_and_backed_up() {
     for (edited, sheet) in [
-        ("ID,Grade\na,25\n", "ID,Grade\na,30\nb,\n"),
+        ("ID,Grade\na,25\n", "ID,Grade\na,28\nb,\n"),
         ("ID,Grade\na,30\nb,25\n", "ID,Grade\na,<30>\n"),
         ("ID,Grade\na,25,5\n", "ID,Grade\na,<30>\nb,\n"),
     ] {
@@ -172,8 +172,8 @@ fn an_edit_without_a_place_in_the_new_copy_is_reported_and_backed_up() {
 
 #[test]
 fn a_stored_copy_keeps_each_number_that_may_be_an_edit() {
-    let origins = r#"[[["a","Grade"],{"roster":"","written":"25"}],
-        [["b","Grade"],{"roster":"","written":null}]]"#;
+    let origins = r#"{"parts":["2A"],"cells":[[["a","Grade"],{"roster":"","written":"25"}],
+        [["b","Grade"],{"roster":"","written":null}]]}"#;
     // Earlier releases wrote no hidden file.
     for (origins, sheet) in [(None, "a,<25>\nb,<12>"), (Some(origins), "a,<30>\nb,<6>")] {
         let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "6")]);
@@ -182,8 +182,25 @@ fn a_stored_copy_keeps_each_number_that_may_be_an_edit() {
         if let Some(origins) = origins {
             fs::write(class.path(".roster-graded.csv.json"), origins).unwrap();
         }
-        class.assert_fills(&[], 1, &format!("ID,Grade\n{sheet}\n"));
+        class.assert_fills(&["--keep-grades"], 0, &format!("ID,Grade\n{sheet}\n"));
     }
+}
+
+#[test]
+fn an_edit_survives_an_import_but_never_reaches_another_lab() {
+    let mut class = Class::new(&[("a.zip", "30")]);
+    let set_part = |class: &mut Class, part: &str| {
+        let test = results::TestGrade { part: part.to_owned(), ..Default::default() };
+        class.results.submissions[0].tests = vec![test];
+        class.save();
+    };
+    set_part(&mut class, "2A");
+    class.assert_fills(&[], 0, "ID,Grade\na,<30>\n");
+    fs::write(class.path("roster-graded.csv"), "ID,Grade\na,25\n").unwrap();
+    let imported = class.merge(b"ID,Grade\na,30\n", &["--keep-grades"]).unwrap();
+    assert_eq!(imported, (0, b"ID,Grade\na,25\n".to_vec()));
+    set_part(&mut class, "3A");
+    class.assert_fills(&["--keep-grades"], 1, "ID,Grade\na,<30>\n");
 }
 
 #[test]

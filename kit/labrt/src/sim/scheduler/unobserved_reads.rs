@@ -5,9 +5,9 @@ use std::sync::{Arc, OnceLock};
 use super::activity::file_and_line;
 use super::{MAX_CLOCK_READS_PER_MICRO, Scheduler};
 use crate::backtrace::is_framework;
-use crate::beside::{self, Mode};
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::{LastAccess, Sim};
+use crate::unobserved::{self, Mode};
 
 /// After this many clock reads at one instant, a thread counts as spinning. Each further read costs
 /// time, so that its loop ends.
@@ -64,7 +64,7 @@ impl UnobservedReads {
 
     /// Runs the rest of the log statement at `site` as ordinary code, and records a warning.
     fn end_log_line(&self, site: CallSite, reason: &str) {
-        beside::leave();
+        unobserved::leave();
         self.side_effect_warning.get_or_init(|| {
             // For the real `log` crate, the framework only formats and does not know the call site.
             let line = match is_framework(site.file()) {
@@ -88,10 +88,10 @@ impl Scheduler {
     /// Leaves unobserved mode, because other threads are about to run.
     #[inline]
     pub(in crate::sim) fn before_switch(&self) {
-        match beside::mode() {
+        match unobserved::mode() {
             Mode::Ordinary => {}
             Mode::Line(site) => self.reads.end_log_line(site, "has to wait"),
-            Mode::Watcher | Mode::View { .. } => beside::leave(),
+            Mode::Watcher | Mode::View { .. } => unobserved::leave(),
         }
     }
 }
@@ -100,7 +100,7 @@ impl Sim {
     /// Returns whether the caller's next access is unobserved. In a log statement, only reads are.
     #[inline]
     pub(crate) fn is_unobserved(&self, is_read: bool) -> bool {
-        match beside::mode() {
+        match unobserved::mode() {
             Mode::Ordinary => false,
             Mode::Line(site) => self.log_stays_unobserved(site, is_read),
             Mode::Watcher | Mode::View { .. } => true,
@@ -130,7 +130,7 @@ impl Sim {
         !scheduler.reads.has_spun_in_log
     }
 
-    /// See [`beside::first_change`].
+    /// See [`unobserved::first_change`].
     pub(crate) fn side_effect_warning(&self) -> Arc<OnceLock<String>> {
         Arc::clone(&self.scheduler.borrow().reads.side_effect_warning)
     }
@@ -160,7 +160,7 @@ impl Sim {
     #[track_caller]
     pub(crate) fn next_unique_nanos(&self) -> u64 {
         let mut now = self.read_clock(true);
-        if matches!(beside::mode(), Mode::Ordinary) {
+        if matches!(unobserved::mode(), Mode::Ordinary) {
             while self.scheduler.borrow_mut().now_calls().get(now) >= MAX_CLOCK_READS_PER_MICRO {
                 // The microsecond is full. Move to the next, but keep counting the reads of a spin.
                 let reads = self.scheduler.borrow().reads.clock_reads.reads;

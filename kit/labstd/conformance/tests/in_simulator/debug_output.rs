@@ -44,7 +44,7 @@ fn run_logging(seed: u64, line: fn(&SharedState)) -> ((Vec<u32>, u64), Option<St
                 scope.spawn(work);
             }
         });
-        (shared.contended.into_inner().unwrap(), labrt::beside::first_change().get().cloned())
+        (shared.contended.into_inner().unwrap(), labrt::unobserved::first_change().get().cloned())
     });
     let (done, warning) = run.result.unwrap();
     ((done, run.stats.hash), warning)
@@ -210,7 +210,7 @@ fn a_replay_prints_only_what_no_earlier_run_has_printed() {
         for (name, replay, shows) in
             [("first", false, false), ("again", true, false), ("played", true, true)]
         {
-            labrt::beside::show_replayed(shows);
+            labrt::unobserved::show_replayed(shows);
             let observer = labrt::Observer { replay, ..Default::default() };
             labrt::run_observed(&Config::default(), observer, move || print!("<{name}>"));
         }

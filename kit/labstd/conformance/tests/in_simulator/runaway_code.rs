@@ -8,14 +8,11 @@ use labrt::thread::{Builder, sleep};
 use labrt::time::Duration;
 use tester::{ChildOutput, ChildTest, test};
 
-/// The line in [`hoard`] that allocates.
-const HOARDING_LINE: u32 = line!() + 6;
-
-/// Holds at most 400 MB, so that a missing limit fails a test and does not harm the machine.
+/// Holds at most 1 GB, so that a missing limit fails a test and does not harm the machine.
 fn hoard(rounds: usize, between: fn()) {
-    let mut list = vec![Vec::new(); 500];
+    let mut list = vec![Vec::new(); 1250];
     for round in 0..rounds {
-        list[round % 500] = black_box(vec![1_u8; 800_000]);
+        list[round % 1250] = black_box(vec![1_u8; 800_000]);
         between();
     }
 }
@@ -37,26 +34,27 @@ fn pause() {
 }
 
 fn assert_hoarder_is_reported(child: ChildTest, between: fn(), parts: &[&str]) {
-    let Some(output) = run_hoarder(child, 100_000, between) else { return };
+    let Some(output) = run_hoarder(child.env("LAB_BACKTRACE", "1"), 100_000, between) else {
+        return;
+    };
     assert!(!output.passed());
-    let line = format!("runaway_code.rs:{HOARDING_LINE}");
-    output.assert_contains(&["out of memory: ", "'hoarder'", &line]);
+    output.assert_contains(&["out of memory: ", "'hoarder'", "::hoard\n", "--- FAIL: "]);
     output.assert_contains(parts);
 }
 
 #[test]
 fn a_loop_that_fills_the_memory_is_reported_below_its_printed_lines() {
-    assert_hoarder_is_reported(ChildTest::new(), || (), &["stdout ----\nmy line\n", "--- FAIL: "]);
+    assert_hoarder_is_reported(ChildTest::new(), || (), &["stdout ----\nmy line\n"]);
 }
 
 #[test]
 fn the_report_names_the_thread_that_allocates_even_if_others_run() {
-    assert_hoarder_is_reported(ChildTest::new(), pause, &["--- FAIL: "]);
+    assert_hoarder_is_reported(ChildTest::new(), pause, &[]);
 }
 
 #[test]
 fn the_memory_is_limited_in_real_time_too() {
-    assert_hoarder_is_reported(ChildTest::new().env("LAB_CLOCK", "real"), || (), &["::hoard\n"]);
+    assert_hoarder_is_reported(ChildTest::new().env("LAB_CLOCK", "real"), || (), &["my line\n"]);
 }
 
 #[test]
@@ -64,7 +62,7 @@ fn under_the_grader_only_its_own_limit_holds() {
     let report = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(&report, "key secret\n").unwrap();
     let child = ChildTest::new().env("LAB_REPORT", report.path());
-    let Some(output) = run_hoarder(child, 2_000, || ()) else { return };
+    let Some(output) = run_hoarder(child, 500, || ()) else { return };
     assert!(output.passed(), "{output:?}");
 }
 
@@ -107,6 +105,7 @@ fn ping(depth: u64) -> u64 {
 }
 
 fn pong(depth: u64) -> u64 {
+    println!("depth {depth}");
     if depth == u64::MAX { 0 } else { black_box(ping(black_box(depth + 1)) + 2) }
 }
 
@@ -115,8 +114,8 @@ fn a_stack_overflow_names_the_lines_of_the_recursion() {
     let Some(output) = ChildTest::new().run(|| test("Test: recurses", |_| _ = ping(0))) else {
         return;
     };
-    let [ping, pong] = [PING_LINE, PING_LINE + 4].map(|line| format!("runaway_code.rs:{line}"));
-    output.assert_contains(&["stack overflow ", "the recursion is at ", &ping, &pong]);
+    let [ping, pong] = [PING_LINE, PING_LINE + 5].map(|line| format!("runaway_code.rs:{line}"));
+    output.assert_contains(&["depth 1\n", "stack overflow ", "the recursion is at ", &ping, &pong]);
     assert!(!output.stderr.contains("spawned at"), "{}", output.stderr);
 }
 

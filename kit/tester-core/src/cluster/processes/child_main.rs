@@ -46,6 +46,10 @@ pub fn serve_if_child() {
     if std::env::var_os(CHILD_ENV_VAR).is_none() {
         return;
     }
+    // The grader, which sets `LAB_REPORT`, has a limit of its own.
+    if RunOptions::from_env().report.is_none() {
+        labrt::watch_memory(&RunOptions::from_env().config);
+    }
     let link =
         Connection::new(platform::connect_to_parent().expect("the standard input is the socket"));
     report_panics(Arc::clone(&link));

@@ -206,12 +206,15 @@ impl Child {
         Ok(Some(output))
     }
 
-    /// Passes the child's output on to libtest, which shows it if the test fails.
+    /// Passes the child's output on to the run, which shows it if the test fails.
     fn forward_output(&self, output: PipeReader) {
         let lines = BufReader::new(output).split(b'\n').map_while(Result::ok);
         for line in lines.skip_while(|line| line.is_empty() || line == b"running 1 test") {
             let line = String::from_utf8_lossy(&line).into_owned();
-            printing::to_captured_stderr(format!("{}: {line}\n", self.name));
+            let text = printing::escaped_lines(&format!("{}: {line}\n", self.name)).to_string();
+            if labrt::output::offer(&text) {
+                printing::raw_to_captured_stderr(&text);
+            }
             self.output_tail.with(|last| {
                 last.push_back(line);
                 last.drain(..last.len().saturating_sub(MAX_OUTPUT_LINES));

@@ -75,8 +75,8 @@ impl Frame {
     /// Checks a history and returns its page.
     ///
     /// If `model` gives no verdict, retries with the model that `faster` returns. That model must
-    /// give the same verdicts, but its states may show less.
-    pub(crate) fn checked_page<M, F>(
+    /// give the same verdicts, but its states may show less. Users' copies of `register.rs` call this.
+    pub fn checked_page<M, F>(
         &self,
         model: &M,
         faster: impl FnOnce() -> F,

@@ -125,7 +125,7 @@ fn install_after<N: Node, T>(group: &Cluster<N>, change: impl FnOnce() -> T) -> 
 
 /// Lets server `i` catch up. Then only this server can ask for votes. Returns whether it leads.
 fn try_elect<N: Node>(group: &Cluster<N>, i: usize) -> bool {
-    let leads = || group.node(i).is_some_and(|node| node.is_leader());
+    let leads = || group.leads(i);
     sleep(ELECTION_WAIT);
     let others = parties(group) & !Parties::from(group.server_id(i));
     fault_injector(group).inject(Kind::Deaf.of(parties(group)).against(others), ELECTION_WAIT);

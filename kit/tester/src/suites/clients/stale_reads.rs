@@ -146,7 +146,7 @@ impl<N: Node, S: Store> StaleReadTest<'_, N, S> {
 
     fn has_leader_among(&self, servers: Parties) -> bool {
         let chosen = (0..self.group.n()).filter(|&i| servers.has(Some(self.group.server_id(i))));
-        chosen.filter_map(|i| self.group.node(i)).any(|node| node.is_leader())
+        chosen.into_iter().any(|i| self.group.leads(i))
     }
 
     fn new_key(&mut self) -> String {

@@ -39,7 +39,9 @@ where
             scene.run(HEARTBEAT_WAIT);
             cluster.disconnect(old);
             cast.start([old], keep_busy);
-            scene.wait_until("the others have a leader", MAX_WAIT, || cluster.leader().is_some());
+            scene.wait_until("the others have a leader", MAX_WAIT, || {
+                cluster.connected().into_iter().any(|i| cluster.leads(i))
+            });
             cast.run(scene, others, |client| client.create(NEW, "x"));
             let has_written = cast.is_done();
             let calls = cluster.rpc_count(old);

@@ -113,12 +113,15 @@ impl Workspace {
             let code = codes.get(index).cloned().unwrap_or_default();
             // The course's tests find their programs through the variables. Other tests may have
             // compiled a program's path in, and then start the original.
-            let starts_originals = catalog::course::Lab::of(&lab.package).is_none()
-                && executables.iter().any(|it| it.package_id == lab.id && !it.is_test());
-            let build = (own.is_some() && (copies.is_none() || starts_originals))
-                .then(|| Arc::new(built::Timestamps::read(path, &lab.code_folders)));
+            let has_programs =
+                executables.iter().any(|it| it.package_id == lab.id && !it.is_test());
+            let is_provided =
+                catalog::course::Lab::of(&lab.package).is_some() && target.name == lab.package;
+            let build = own.map(|_| Arc::new(built::Timestamps::read(path, &lab.code_folders)));
             for test in list_tests(lab, target, &binary, env_vars.into(), code)? {
-                tests.push(Test { build: build.clone(), _copies: copies.clone(), ..test });
+                let is_other = !is_provided || test.path.starts_with("mine::");
+                let build = build.clone().filter(|_| copies.is_none() || has_programs && is_other);
+                tests.push(Test { build, _copies: copies.clone(), ..test });
             }
         }
         Ok(tests)

@@ -100,7 +100,7 @@ impl<N: Node> WaitingCalls<'_, N> {
         let (g, old) = self.isolate_leader();
         let group = self.groups[g];
         let context = group.context();
-        let leads = || group.node(old).is_some_and(|node| node.is_leader());
+        let leads = || group.leads(old);
         // A late call has the most time before its handler gives up. But some leaders step down
         // without a majority, and some callers stop retrying. Only an early call works with these.
         let is_early = trials.iter().any(|trial| trial.method == method && !trial.has_call);
@@ -142,7 +142,7 @@ impl<N: Node> WaitingCalls<'_, N> {
     /// Waits for the next leader, and keeps it from committing anything, even a no-op.
     #[track_caller]
     fn isolate_successor(&self, group: &Cluster<N>, old: usize, text: &str) {
-        poll_every(ms(1), LEADER_TIMEOUT, || group.leader().is_some());
+        poll_every(ms(1), LEADER_TIMEOUT, || group.connected().into_iter().any(|i| group.leads(i)));
         let new = wait_for("a leader of the majority", LEADER_TIMEOUT, || group.leader());
         let (old_leader, new_leader) = (group.server_id(old), group.server_id(new));
         // The others still get its heartbeats, so they start no election.

@@ -121,11 +121,20 @@ impl Line {
     /// Begins a log statement, unless the caller is already unobserved.
     #[track_caller]
     pub fn begin() -> Self {
+        probe_stack();
         let site = Location::caller();
         let is_new =
             matches!(mode(), Mode::Ordinary) && sim::current().is_some_and(Sim::begin_log_line);
         Line { _entered: is_new.then(|| ModeGuard(MODE.replace(Mode::Line(site)))) }
     }
+}
+
+/// Makes a recursive function that prints overflow its stack here. A little later it would hold the
+/// lock of the allocator or of the run's output, which the report needs.
+#[inline(never)]
+fn probe_stack() {
+    let mut room = std::mem::MaybeUninit::<[u8; 16 << 10]>::uninit();
+    std::hint::black_box(&mut room);
 }
 
 /// Returns the cell that receives a warning about the run's first log statement with side effects.
