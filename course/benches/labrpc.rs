@@ -6,14 +6,17 @@
 //! reliable and has no latency, so the benchmark measures the package itself:
 //! the encoding, the network, and the switch to the handler's thread and back.
 
-use std::hint::black_box;
+#![expect(clippy::print_stdout, reason = "a benchmark may end if its output is closed")]
+
 use std::sync::Arc;
 
-use criterion::{Criterion, Throughput};
 use labrpc::{ClientEnd, Network, Server};
-use labrt::time::{Duration, Instant};
+use labrt::time::Instant;
 use labrt::{Clock, Config, thread};
 use serde::{Deserialize, Serialize};
+
+/// The number of calls of each client.
+const CALLS: usize = 20_000;
 
 /// A message like those of Raft.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -61,53 +64,36 @@ fn client(network: &Network, name: usize) -> EchoClient {
     EchoClient::new(end)
 }
 
-/// Divides `calls` calls among several clients, and returns the real time that
-/// the calls take.
-fn concurrently(clients: &[EchoClient], calls: u64) -> Duration {
-    let each = calls.div_ceil(clients.len() as u64);
+/// Lets the clients call at the same time, and prints the real time per call.
+fn measure(name: &str, clients: &[EchoClient], call: impl Fn(&EchoClient) + Sync) {
     let start = Instant::now();
-    let threads: Vec<_> = clients
-        .iter()
-        .map(|client| {
-            let client = client.clone();
-            thread::spawn(move || {
-                for i in 0..each {
-                    black_box(client.handler_2(&(i as i64)).expect("the network is reliable"));
-                }
-            })
-        })
-        .collect();
-    for thread in threads {
-        thread.join().expect("the client gets all replies");
-    }
-    start.elapsed().mul_f64(calls as f64 / (each * clients.len() as u64) as f64)
+    thread::scope(|scope| {
+        for client in clients {
+            scope.spawn(|| (0..CALLS).for_each(|_| call(client)));
+        }
+    });
+    let calls = (CALLS * clients.len()) as f64;
+    println!("{name:6} {:8.2} us", start.elapsed().as_secs_f64() * 1e6 / calls);
 }
 
-fn bench(criterion: &mut Criterion) {
+fn bench() {
+    const RELIABLE: &str = "the network is reliable";
     let network = Network::new();
     let clients: Vec<_> = (0..8).map(|name| client(&network, name)).collect();
-    let one = &clients[0];
-    let mut group = criterion.benchmark_group("rpc");
-    group.throughput(Throughput::Elements(1));
-
-    group.bench_function("course", |b| b.iter(|| one.handler_2(&111)));
+    let one = &clients[..1];
     let small = Message { term: 7, leader: 2, key: "some key".into(), data: vec![1; 16] };
-    group.bench_function("struct", |b| b.iter(|| one.message(&small)));
-    group.bench_function("8x8", |b| b.iter_custom(|calls| concurrently(&clients, calls)));
     let bulk = bytes::Bytes::from(vec![1; 64 << 10]);
-    group.bench_function("64KiB", |b| b.iter(|| one.bulk(&bulk)));
-    group.finish();
+
+    measure("course", one, |client| _ = client.handler_2(&111).expect(RELIABLE));
+    measure("struct", one, |client| _ = client.message(&small).expect(RELIABLE));
+    measure("8x8", &clients, |client| _ = client.handler_2(&111).expect(RELIABLE));
+    measure("64KiB", one, |client| _ = client.bulk(&bulk).expect(RELIABLE));
     network.cleanup();
 }
 
 fn main() {
     let config = Config { clock: Clock::Real, ..Config::from_env().clone() };
-    let run = labrt::run(&config, || {
-        let mut criterion = Criterion::default().configure_from_args();
-        bench(&mut criterion);
-        criterion.final_summary();
-    });
-    if let Err(failure) = run.result {
+    if let Err(failure) = labrt::run(&config, bench).result {
         panic!("{failure}");
     }
 }
