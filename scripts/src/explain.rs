@@ -4,8 +4,6 @@
 //! $ scripts/lab explain figure_8_2C --seed 0x2a
 //! ```
 //!
-//! `bughunt --explain` calls this module too, so it is not a part of `lab`.
-//!
 //! `docs/explain.md` is the guide. Each trial runs in its own process, so a trial that hangs or
 //! aborts does not end the search.
 //!
@@ -32,7 +30,7 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
-pub use options::Explain;
+pub(crate) use options::Explain;
 use recorded_run::RecordedRun;
 use serde_json::{Value, json};
 use toolbox::files;
@@ -96,16 +94,16 @@ fn reject_ambiguous(name: &str, named: &[Test]) -> Result<()> {
 }
 
 /// The result of a search.
-pub struct Explanation {
+struct Explanation {
     /// The text for the terminal.
-    pub text: String,
+    text: String,
     /// The contents of the `--json` file.
-    pub json: Value,
+    json: Value,
 }
 
 /// Explains a failure of one of the tests `named`, and writes the bundle. The search also uses
 /// the tests in `all` that belong to the same lab.
-pub fn explain(
+fn explain(
     options: &Explain,
     named: &[Test],
     all: &[Test],

@@ -8,7 +8,7 @@ pub mod dslogs;
 #[cfg(feature = "dstest")]
 pub mod dstest;
 #[cfg(feature = "lab")]
-pub mod explain;
+mod explain;
 #[cfg(feature = "lab")]
 pub mod lab;
 #[cfg(feature = "lab")]

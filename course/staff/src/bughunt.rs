@@ -32,13 +32,11 @@
 //! | `plans` | `--plans`, which checks the steps of the chapters |
 //! | `report_score`, `facts` | `--reports`, which measures the failure reports |
 //! | `stored_reports` | the reports in `course/bugs/reports`, with which `--reports` compares |
-//! | `explain_stats` | `--explain`, which measures `lab explain` |
 //! | `exercise` | `--play` and `--reveal` |
 
 mod check;
 mod combinations;
 mod exercise;
-mod explain_stats;
 mod facts;
 mod hunks;
 mod hunt;
@@ -122,8 +120,6 @@ fn run(options: &Options) -> Result<ExitCode> {
         }
     } else if let Some(values) = &options.play {
         exercise::play(&root, catalogue::bugs(&chosen), values)?;
-    } else if let Some(count) = options.explain {
-        explain_stats::run(&root, options, catalogue::bugs(&chosen), count, stop)?;
     } else if options.check {
         check::ensure_hunks_unambiguous(&root, &chosen)?;
         check::compile_sample(&root, options, &chosen, &stop)?;

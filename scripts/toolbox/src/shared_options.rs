@@ -25,7 +25,7 @@ pub fn parse_shard(text: &str) -> Result<Shard, String> {
 }
 
 /// The features with which Cargo builds the tests.
-#[derive(Debug, Default, clap::Args)]
+#[derive(Debug, clap::Args)]
 pub struct Features {
     /// Build with these features, as `cargo test` does.
     #[arg(short = 'F', long, value_name = "FEATURES")]

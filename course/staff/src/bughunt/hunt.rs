@@ -115,7 +115,7 @@ pub(crate) struct Hunter {
     /// The number of seeds per test, if the user has set it.
     seeds: Option<u64>,
     /// The time limit for each suite, in seconds, if the user has set it.
-    pub(crate) max_secs: Option<f64>,
+    max_secs: Option<f64>,
     /// Whether one catch suffices, instead of one by each suite.
     stops_at_catch: bool,
     /// Whether the user has asked what each suite catches only with views.
@@ -190,17 +190,6 @@ impl Hunter {
         // Most bugs fail one of the suites with the first seed.
         let [first_course, first_torture] = [course, torture].map(|it| Suite { seeds: 1, ..it });
         vec![(1, first_torture), (0, first_course), (1, torture), (0, course)]
-    }
-
-    /// Returns the name of a test that fails, and its seed.
-    pub(crate) fn find_failure(&self, tests: &[Test]) -> Result<Option<(String, u64)>> {
-        for (_, suite) in self.order().into_iter().rev() {
-            let verdict = self.search(&self.runners.with_views, tests, &[], &suite)?;
-            if let Verdict { caught: Some(caught), seeds, .. } = verdict {
-                return Ok(Some((caught.test, seeds)));
-            }
-        }
-        Ok(None)
     }
 
     /// Runs the tests of a suite up to the first failure.

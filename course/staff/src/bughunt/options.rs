@@ -115,11 +115,6 @@ pub(crate) struct Options {
     #[arg(long, group = "mode", conflicts_with_all = ["split", "output", "without_views", "seconds"])]
     pub(crate) plans: bool,
 
-    /// Run `lab explain` on N safety bugs, half of them in plain solutions, and print a table.
-    /// The reports go to bundles/stories. --seconds is the time of each search [default: 30].
-    #[arg(long, group = "mode", value_name = "N")]
-    pub(crate) explain: Option<usize>,
-
     /// Make a copy of the workspace with one bug for you to find: bug number N, or a
     /// random bug. DIR is the folder for the copy [default: a new folder next to this
     /// clone].
@@ -139,8 +134,8 @@ pub(crate) struct Options {
 const AFTER_HELP: &str = "\
 bughunt never changes the sources in the working tree. It copies the files as they are now, with \
 uncommitted changes and without ignored files. In the working tree, only \
-four options write files: --refresh rewrites patches, --output writes the table, and --explain \
-and --renew write reports. \
+three options write files: --refresh rewrites patches, --output writes the table, and --renew \
+writes reports. \
 docs/bugs.md explains the catalogue and the table.
 
 Exit status: 0 if tests caught every bug; 1 if a bug escaped or newly needs views, if another patch or a step of a plan has an \
