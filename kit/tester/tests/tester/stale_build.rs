@@ -1,6 +1,6 @@
 //! Tests a binary whose source has been replaced by an older file, which Cargo misses.
 
-#![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "stands in for Cargo")]
+#![expect(clippy::disallowed_types, reason = "stands in for Cargo")]
 
 use std::fs::{self, File};
 use std::process::Command;
