@@ -16,7 +16,7 @@ built=(cargo test --workspace --all-features --exclude starter-tests)
 docs=(env RUSTDOCFLAGS="-D warnings" cargo doc --all-features --no-deps --document-private-items)
 # With its own target folder, which rustdoc shares, no test waits for the lock of a check.
 clippy=(cargo clippy --target-dir target/checks)
-# Users have a newer compiler, for which a planned deprecation is already a warning.
+# Users may have a newer compiler, for which a planned deprecation is already a warning.
 deny_warnings=(-D warnings -D deprecated_in_future)
 # The plain solutions are correct, so a test fails if it warns about one. A test with small
 # cases also fails if it plays less than its package's percentage of them whole.

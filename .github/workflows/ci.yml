@@ -15,7 +15,7 @@ concurrency:
 # The version for which the lints are clean; full.yml has it too. The variable overrides
 # rust-toolchain.toml, so that a new Rust cannot fail an unchanged commit.
 env:
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   list:

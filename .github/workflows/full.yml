@@ -11,7 +11,7 @@ permissions:
 # The version for which the lints are clean; ci.yml has it too. The variable overrides
 # rust-toolchain.toml, so that a new Rust cannot fail an unchanged commit.
 env:
-  RUSTUP_TOOLCHAIN: "1.95.0"
+  RUSTUP_TOOLCHAIN: "1.100.1"
 
 jobs:
   list:

@@ -35,13 +35,12 @@ impl RequestLimit {
         self.remaining.load(Relaxed) > 0
     }
 
-    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub(crate) fn count_request(&self) {
         // The number can already be zero: a request that was on its way when
         // the limit was reached is still accepted.
         let decrement =
             |remaining| (remaining != UNLIMITED && remaining > 0).then(|| remaining - 1);
-        let _ = self.remaining.fetch_update(Relaxed, Relaxed, decrement);
+        let _ = self.remaining.try_update(Relaxed, Relaxed, decrement);
     }
 }
 

@@ -9,22 +9,12 @@ use anyhow::{Context, Error, Result};
 use handout::git;
 use toolbox::runner::workspace::Workspace;
 
-/// The subfolders of a profile's folder, such as `target/debug`, that Cargo needs to reuse a build.
-/// Since Rust 1.100, `build` has everything.
-const ARTIFACT_FOLDERS: [&str; 3] = [".fingerprint", "build", "deps"];
-
-/// The file with the output of a build script, before and since Rust 1.100.
-const BUILD_SCRIPT_OUTPUTS: [&str; 2] = ["output", "stdout"];
-
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
 pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result<()> {
     let ((original, from), (copy, to)) =
         (root_and_debug_folder(original)?, root_and_debug_folder(copy)?);
-    for part in ARTIFACT_FOLDERS {
-        let (from, to) = (from.join(part), to.join(part));
-        copy_artifacts(&from, &to, &original, &copy).with_context(|| copy_error(&from, &to))?;
-    }
-    Ok(())
+    let (from, to) = (from.join("build"), to.join("build"));
+    copy_artifacts(&from, &to, &original, &copy).with_context(|| copy_error(&from, &to))
 }
 
 fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
@@ -102,7 +92,8 @@ fn copy_artifacts(from: &Path, to: &Path, original: &Path, copy: &Path) -> io::R
             copy_artifacts(&path, &to, original, copy)?;
         } else if !is_only_for_a_program(&path) {
             copy_with_mtime(&path, &to)?;
-            if BUILD_SCRIPT_OUTPUTS.iter().any(|name| path.ends_with(name)) {
+            // This file has the output of a build script.
+            if path.ends_with("stdout") {
                 relocate_build_output(&to, original, copy)?;
             }
         }

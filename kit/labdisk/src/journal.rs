@@ -46,7 +46,7 @@ impl Cursor {
     pub(crate) fn write(&mut self, out: &mut impl Write, mut record: impl Buf) -> io::Result<()> {
         while record.has_remaining() {
             let mut batch = vec![0; sector_count(&record).min(MAX_WRITE_SECTORS) * SECTOR_SIZE];
-            for sector in batch.chunks_exact_mut(SECTOR_SIZE) {
+            for sector in batch.as_chunks_mut::<SECTOR_SIZE>().0 {
                 record.copy_to_slice(&mut sector[..record.remaining().min(PAYLOAD_SIZE)]);
                 sector[PAYLOAD_SIZE..][..4].copy_from_slice(&self.next_record.to_le_bytes());
                 let checksum = checksum(self.next_sector, sector);
@@ -75,7 +75,9 @@ pub(crate) fn read(journal: &[u8], owner: &str) -> Result<Image, String> {
     let (mut number, mut record) = (1_u32, Vec::new());
     // Whether a sector was never written. Only sectors of the same record may follow it.
     let mut has_gap = false;
-    for (index, sector) in journal.chunks_exact(SECTOR_SIZE).enumerate().skip(label_sectors) {
+    for (index, sector) in
+        journal.as_chunks::<SECTOR_SIZE>().0.iter().enumerate().skip(label_sectors)
+    {
         if sector[PAYLOAD_SIZE..] == [0; 8] {
             has_gap = true;
             continue;
@@ -124,7 +126,7 @@ pub(crate) fn read_stamp(journal: &[u8], owner: &str) -> Result<String, String> 
     }
     let line_count = if version == VERSION_STAMPED { 3 } else { 2 };
     let mut whole = Vec::new();
-    for (index, sector) in journal.chunks_exact(SECTOR_SIZE).enumerate() {
+    for (index, sector) in journal.as_chunks::<SECTOR_SIZE>().0.iter().enumerate() {
         check_sector(index, sector)?;
         if found != owner {
             return Err(format!("belongs to {found}, not to {owner}: put the right folder back"));

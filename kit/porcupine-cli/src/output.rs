@@ -48,7 +48,7 @@ const BASE_COLUMN_COUNT: usize = 5;
 fn format_table(results: &[CheckResult], counts: bool) -> String {
     let width = if counts { BASE_COLUMN_COUNT + 3 } else { BASE_COLUMN_COUNT };
     let mut table = Table::new();
-    table.load_preset(presets::NOTHING);
+    table.load_style(presets::NOTHING);
     table.set_header(
         ["file", "verdict", "operations", "partitions", "ms", "steps", "insertions", "depth"]
             .into_iter()

@@ -27,9 +27,8 @@ impl Faults {
     }
 
     /// Decides whether to inject a fault now: with probability `1 / odds`, while the budget lasts.
-    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     pub(crate) fn strike(&self, odds: u64) -> bool {
-        let take = || self.0.fetch_update(Relaxed, Relaxed, |left| left.checked_sub(1));
+        let take = || self.0.try_update(Relaxed, Relaxed, |left| left.checked_sub(1));
         labrt::rng().chance(1, odds) && take().is_ok()
     }
 }

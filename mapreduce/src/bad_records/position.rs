@@ -41,8 +41,8 @@ fn encode(task: TaskId, record: u64) -> [u8; LENGTH] {
         TaskId::Reduce(number) => (1, number),
     };
     let mut bytes = [0; LENGTH];
-    for (place, number) in bytes.chunks_exact_mut(8).zip([kind, number, record]) {
-        place.copy_from_slice(&number.to_le_bytes());
+    for (place, number) in bytes.as_chunks_mut().0.iter_mut().zip([kind, number, record]) {
+        *place = number.to_le_bytes();
     }
     bytes
 }

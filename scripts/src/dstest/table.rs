@@ -64,7 +64,7 @@ fn fit_table(results: &Results, timing: bool, colours: Colours, terminal: Option
 
 fn build_table(results: &Results, extras: &[Column], timing: bool, colours: Colours) -> Table {
     let mut table = Table::new();
-    table.load_preset(presets::UTF8_FULL_CONDENSED);
+    table.load_style(presets::UTF8_FULL_CONDENSED);
     let mut header = vec!["Test", "Failed", "Total", "Time"];
     header.extend(extras.iter().map(|extra| extra.title()));
     header.extend(["Real", "User", "System"].iter().filter(|_| timing));

@@ -17,8 +17,8 @@ const ENV_PREFIXES: [&str; 2] = ["CARGO_MANIFEST_", "CARGO_PKG_"];
 #[derive(Debug, Deserialize)]
 pub struct BuildDirs {
     pub target_directory: PathBuf,
-    /// The folder with the test binaries. Before Rust 1.91 this is always the target folder.
-    pub(crate) build_directory: Option<PathBuf>,
+    /// The folder with the test binaries.
+    pub(crate) build_directory: PathBuf,
 }
 
 /// Returns the command that starts a subcommand of Cargo, as the user's shell would.

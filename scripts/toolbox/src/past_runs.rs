@@ -70,7 +70,7 @@ impl OpenFailure {
 /// partial line from a killed test.
 pub fn read(root: &Path, folders: &BuildDirs) -> Vec<Batch> {
     let mut batches = batch::load(&folders.target_directory.join(OF_DSTEST));
-    let build = folders.build_directory.as_ref().unwrap_or(&folders.target_directory);
+    let build = &folders.build_directory;
     let files = fs::read_dir(build.join(OF_TESTER)).into_iter().flatten().flatten();
     for file in files.map(|file| file.path()).filter(|file| file.is_file()) {
         batches.extend(batch::load(&file));
@@ -355,7 +355,7 @@ mod tests {
         fs::create_dir(build.path().join("lab-runs")).unwrap();
         fs::write(build.path().join("lab-runs/1.jsonl"), format!("{sample}{}", &sample[..90]))
             .unwrap();
-        let build_directory = Some(build.path().to_owned());
+        let build_directory = build.path().to_owned();
         let folders = BuildDirs { target_directory: "none".into(), build_directory };
         let history = TestHistory::new(String::new(), &read("/labs".as_ref(), &folders), |_| true);
         let TestHistory { runs, failed, undecided_checks: unknown, virtual_s, rpcs, .. } = history;

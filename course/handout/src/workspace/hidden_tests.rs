@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use catalog::course::Lab;
 
-use crate::cargo::{lints, settings};
+use crate::cargo::settings;
 use crate::files::{checkout, failed, git, links};
 use crate::workspace::class::{HIDDEN, HIDDEN_MODULE};
 use crate::workspace::contents::{Handout, Item};
@@ -17,7 +17,6 @@ impl Handout {
         let (mut files, untracked) = (git::files(kit)?, git::untracked_files(kit)?);
         files.retain(|file| !untracked.contains(file));
         let mut items = self.generate(kit, &files)?;
-        lints::allow_unused_dependencies(&mut items)?;
         settings::remove_service_test_deps(kit, &mut items)?;
         let mut left_out = Vec::new();
         for source in &untracked {

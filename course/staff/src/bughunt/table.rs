@@ -27,7 +27,7 @@ const MAX_MESSAGE_CHARS: usize = 120;
 
 pub(crate) fn format_terminal(findings: &[(&Bug, Outcome)]) -> String {
     let mut table = Table::new();
-    table.load_preset(presets::UTF8_FULL_CONDENSED);
+    table.load_style(presets::UTF8_FULL_CONDENSED);
     table.set_content_arrangement(ContentArrangement::Dynamic).set_header(HEADER);
     for (bug, finding) in findings {
         table.add_row(row_cells(bug, finding).map(|cell| printing::escaped(&cell).into_owned()));

@@ -51,10 +51,9 @@ impl Pool {
 /// Claims an idle worker by decrementing the count. An idle worker that wants
 /// to end must first claim itself in the same way. So a worker that is claimed
 /// for a job cannot end before it gets the job.
-#[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
 fn claim_idle_worker(idle_workers: &AtomicUsize) -> bool {
     idle_workers
-        .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |count| count.checked_sub(1))
+        .try_update(Ordering::SeqCst, Ordering::SeqCst, |count| count.checked_sub(1))
         .is_ok()
 }
 

@@ -102,7 +102,7 @@ fn spawn_send_lock_cycle(capacity: usize, receive: fn(&Receiver<u32>) -> Option<
     let (tx, rx) = bounded(capacity);
     let state = Arc::clone(&lock);
     spawn_named("applier", move || {
-        for message in 0.. {
+        for message in 0..u32::MAX {
             let _state = state.lock();
             tx.send(message).unwrap();
         }

@@ -69,10 +69,9 @@ impl SaveObserver for Alarm {
 }
 
 impl Alarm {
-    #[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
     fn count_save(&self) {
         let count = |saves_left: u64| saves_left.checked_sub(1);
-        if self.saves_left.fetch_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
+        if self.saves_left.try_update(Ordering::Relaxed, Ordering::Relaxed, count) == Ok(1) {
             // If the channel is full, an earlier signal will wake the test.
             let _ = self.sender.try_send(());
         }

@@ -74,7 +74,8 @@ mod tests {
     }
 
     fn stored_runs(root: &str, target: &Path, test: &Test) -> u64 {
-        let folders = BuildDirs { target_directory: target.to_owned(), build_directory: None };
+        let folders =
+            BuildDirs { target_directory: target.to_owned(), build_directory: target.to_owned() };
         let batches = read(root.as_ref(), &folders);
         batches.iter().filter(|batch| batch.test == test.path).map(|batch| batch.runs).sum()
     }

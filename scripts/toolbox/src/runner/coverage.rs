@@ -18,7 +18,7 @@ pub fn format_tables(tests: &[Tally]) -> String {
             }
         }
         let mut table = Table::new();
-        table.load_preset(presets::UTF8_FULL_CONDENSED);
+        table.load_style(presets::UTF8_FULL_CONDENSED);
         table.set_header([title, "Runs %", "Tests", "Most often in"]);
         for (&name, tests) in &rows {
             table.add_row(row(name, tests));

@@ -28,7 +28,7 @@ pub fn to_xml(results: &Results) -> String {
 }
 
 pub fn suites_to_xml(name: &str, suites: &[Suite<'_>]) -> String {
-    let mut xml = Writer::new_with_indent(Vec::new(), b' ', 4);
+    let mut xml = Writer::new_with_indent(Vec::new(), ' ', 4);
     let written = xml.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)));
     let written = written.and_then(|()| {
         write_group(&mut xml, "testsuites", name, suites, |xml| {

@@ -100,7 +100,7 @@ impl BuildWorkspace {
 }
 
 /// Moves newly linked binaries to the paths in the list of tests. The sandbox hides some of Cargo's
-/// settings. A binary then has a different hash in its name, and since Rust 1.100 in its folder too.
+/// settings. A binary then has a different hash in its name and in its folder.
 fn move_to_listed_paths(built: &[Executable], listed: &[Executable]) -> Result<()> {
     for old in listed {
         let new = built.iter().find(|new| new.has_target_of(old));

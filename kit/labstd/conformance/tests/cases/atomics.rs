@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI8, AtomicPtr, Ordering::SeqCst};
 use crate::run_case;
 
 #[test]
-#[allow(deprecated, deprecated_in_future, reason = "try_update needs Rust 1.95")]
+#[allow(deprecated, deprecated_in_future, reason = "students may still call fetch_update")]
 fn each_change_returns_the_previous_value() {
     run_case(|| {
         let number = AtomicI8::from(127);

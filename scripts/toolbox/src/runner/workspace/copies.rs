@@ -30,7 +30,8 @@ impl Copies {
     /// because the tester finds its files and its profile from its own path.
     pub(super) fn new(executables: &[Executable]) -> Result<Option<Self>> {
         let test = executables.iter().find(|it| it.is_test());
-        let Some(profile) = test.and_then(|it| it.path.ancestors().nth(2)) else { return Ok(None) };
+        // The path is PROFILE/build/PACKAGE/HASH/out/NAME.
+        let Some(profile) = test.and_then(|it| it.path.ancestors().nth(5)) else { return Ok(None) };
         let folder = DraftFolder::new(profile).with_context(|| error_context("write", profile))?;
         let mut copies = Copies { folder, variables: Vec::new() };
         fs::create_dir(copies.folder.path().join("deps"))?;

@@ -70,7 +70,7 @@ impl Rival {
             s.expect(&[next, &other]);
             (controller, later_changes)
         } else {
-            s.pause(old, Some(next).filter(|_| !recovers), stop);
+            s.pause(old, (!recovers).then_some(next), stop);
             (s.take_over(next), if let Completes(more) = self { more } else { 1 })
         };
         s.use_configuration();
