@@ -100,7 +100,7 @@ pub(crate) fn read_outputs(folder: &Path, count: usize) -> Result<Vec<String>, S
     Outputs::read(folder, count).lines
 }
 
-/// Like [`read_outputs`], but fails the test on an error.
+/// Returns the sorted lines of the `count` outputs in a folder. An error fails the test.
 #[track_caller]
 pub fn sorted_lines(folder: &Path, count: usize) -> Vec<String> {
     read_outputs(folder, count)

@@ -13,7 +13,7 @@ impl Sim {
         self.scheduler.borrow_mut().record(Origin::Event, kind, numbers, site);
     }
 
-    /// See [`steps::turns_of`](crate::steps::turns_of) and [`steps::turns`](crate::steps::turns).
+    /// See [`steps::turns_of`] and [`steps::turns`].
     pub(crate) fn turns(&self, server: Option<usize>) -> u64 {
         let mut scheduler = self.scheduler.borrow_mut();
         let Some(server) = server else { return scheduler.other_turns };

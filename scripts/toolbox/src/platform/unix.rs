@@ -16,7 +16,7 @@ pub(crate) const STOP_SIGNALS: [i32; 3] = [SIGINT, SIGTERM, SIGHUP];
 /// The variable that names the folder for temporary files.
 pub(crate) const TEMP_VARIABLE: &str = "TMPDIR";
 
-/// Returns whether one of the [`STOP_SIGNALS`] has ended a process.
+/// Returns whether a signal to stop, such as that of Ctrl-C, has ended a process.
 pub fn is_ended_by_user(status: ExitStatus) -> bool {
     status.signal().is_some_and(|signal| STOP_SIGNALS.contains(&signal))
 }

@@ -30,7 +30,7 @@ struct Environment {
 }
 
 /// If Cargo has started this program as its runner, prints the environment and ends the process.
-/// A program that calls [`query_cargo`] calls this first.
+/// A program that builds tests calls this first.
 pub fn print_if_runner() {
     let mut arguments = std::env::args_os().skip(1);
     if arguments.next().is_none_or(|first| first != RUNNER_FLAG) {
