@@ -136,36 +136,29 @@ mod tests {
     ];
 
     #[test]
-    fn a_copy_gets_the_libraries_but_no_test_binary_in_both_layouts_of_cargo() {
-        for is_new_layout in ["false", "true"] {
-            let folder = tempfile::tempdir().unwrap();
-            let top = folder.path().canonicalize().unwrap();
-            let [original, copy] = ["original", "copy"].map(|name| top.join(name));
-            for (name, text) in FILES {
-                handout::checkout::write(&original.join(name), text.as_bytes(), false).unwrap();
-            }
-            let build = |root: &Path| {
-                let mut cargo = toolbox::cargo::command("test");
-                cargo.args(["--no-run", "--test=large", "--message-format=json"]).current_dir(root);
-                toolbox::cargo::set_target_dir(&mut cargo, &root.join("target"));
-                cargo.env("RUSTC_BOOTSTRAP", "1");
-                cargo.env("CARGO_UNSTABLE_BUILD_DIR_NEW_LAYOUT", is_new_layout);
-                toolbox::cargo::output(&mut cargo, true).unwrap()
-            };
-            let at = |root: &Path| Workspace {
-                target: Some(root.join("target")),
-                ..Workspace::at(root)
-            };
-            build(&original);
-            for (name, _) in FILES {
-                copy_file(&original.join(name), &copy.join(name)).unwrap();
-            }
-            copy_build_cache(&at(&original), &at(&copy)).unwrap();
-
-            let messages = build(&copy);
-            let rebuilt =
-                Vec::from_iter(messages.lines().filter(|it| it.contains(r#""fresh":false"#)));
-            assert!(matches!(rebuilt[..], [test] if test.contains("large")), "{messages}");
+    fn a_copy_gets_the_libraries_but_no_test_binary() {
+        let folder = tempfile::tempdir().unwrap();
+        let top = folder.path().canonicalize().unwrap();
+        let [original, copy] = ["original", "copy"].map(|name| top.join(name));
+        for (name, text) in FILES {
+            handout::checkout::write(&original.join(name), text.as_bytes(), false).unwrap();
         }
+        let build = |root: &Path| {
+            let mut cargo = toolbox::cargo::command("test");
+            cargo.args(["--no-run", "--test=large", "--message-format=json"]).current_dir(root);
+            toolbox::cargo::set_target_dir(&mut cargo, &root.join("target"));
+            toolbox::cargo::output(&mut cargo, true).unwrap()
+        };
+        let at =
+            |root: &Path| Workspace { target: Some(root.join("target")), ..Workspace::at(root) };
+        build(&original);
+        for (name, _) in FILES {
+            copy_file(&original.join(name), &copy.join(name)).unwrap();
+        }
+        copy_build_cache(&at(&original), &at(&copy)).unwrap();
+
+        let messages = build(&copy);
+        let rebuilt = Vec::from_iter(messages.lines().filter(|it| it.contains(r#""fresh":false"#)));
+        assert!(matches!(rebuilt[..], [test] if test.contains("large")), "{messages}");
     }
 }

@@ -146,7 +146,7 @@ fn is_time(value: &str) -> bool {
 /// Leaves out times.
 ///
 /// ```
-/// let fields = record::description::fields("S { config: C { shards: [1, 2] }, shards: {} }");
+/// let fields = record_text::description::fields("S { config: C { shards: [1, 2] }, shards: {} }");
 /// assert_eq!(fields, [("config.shards".to_owned(), "[1, 2]"), ("shards".to_owned(), "{}")]);
 /// ```
 pub fn fields(description: &str) -> Vec<(String, &str)> {

@@ -13,7 +13,7 @@ const MAX_DEPTH: usize = 8;
 ///
 /// ```
 /// let json = r#"{"Log":{"from":1,"body":{"Accept":{"round":3,"value":"x"}}}}"#;
-/// let (name, fields) = record::variant::named("Peer.Send", json);
+/// let (name, fields) = record_text::variant::named("Peer.Send", json);
 /// assert_eq!([name, fields], ["Peer.Send(Accept)", r#"{"from":1,"round":3,"value":"x"}"#]);
 /// ```
 pub fn named<'a>(method: &'a str, arguments: &'a str) -> (Cow<'a, str>, Cow<'a, str>) {

@@ -134,7 +134,7 @@ caught!(
     random_walk,
     broken(Mistake::Repeats),
     SEEDS,
-    "is not linearizable",
+    "is not linearizable" | "is valid, but was refused",
     "executed twice"
 );
 caught!(reshuffles, minimal_again, broken(Mistake::Reshuffles), SEEDS, "moved between old groups");

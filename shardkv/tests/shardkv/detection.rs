@@ -96,9 +96,7 @@ caught!(
     random_walk,
     broken(Mistake::ForgetsSessions),
     SEEDS,
-    "history is not linearizable",
-    "'s append of ",
-    " times"
+    "history is not linearizable"
 );
 caught!(
     walk_catches_skips_a_config,

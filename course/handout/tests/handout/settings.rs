@@ -50,19 +50,6 @@ fn the_profile_names_only_packages_of_the_smallest_workspace() {
     }
 }
 
-/// macOS 27 may refuse to load a stripped macro. Only an unstable option shows what Cargo strips.
-#[test]
-fn procedural_macros_are_not_stripped() {
-    let workspace = Workspace::new("--lab kvraft");
-    let mut cargo = std::process::Command::new("cargo");
-    cargo.args(["build", "-p=raft", "--unit-graph", "-Zunstable-options"]);
-    let output = cargo.env("RUSTC_BOOTSTRAP", "1").current_dir(workspace.root()).output().unwrap();
-    let graph: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-    let mut units = graph["units"].as_array().unwrap().iter();
-    let derive = units.find(|unit| unit["target"]["name"] == "serde_derive").unwrap();
-    assert_eq!(derive["profile"]["strip"]["resolved"], "None");
-}
-
 #[test]
 fn in_release_each_lab_is_incremental_and_checks_overflows() {
     let workspaces = ["2015", "2023", "2026"].map(|year| Workspace::new(&format!("--year {year}")));

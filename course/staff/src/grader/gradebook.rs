@@ -69,7 +69,7 @@ impl Gradebook {
     pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
         let matches = Matches::new(&self.roster, uploads, results);
         let (team_warnings, undecided) = matches.team_warnings();
-        let edits = Edits::find(self, results);
+        let edits = Edits::find(self, uploads);
         let mut messages = edits.lost.clone();
         messages.extend(
             [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat(),

@@ -66,7 +66,7 @@ fn the_simulator_names_the_threads_that_wait() {
     let late = finding_of(|_| thread::sleep(Duration::from_secs(121)));
     for (finding, kind) in [(no_sender, Deadlock), (relocked, Deadlock), (late, TimeLimit)] {
         assert_eq!((finding.kind, finding.waiting.len()), (kind, 1));
-        assert!(finding.waiting[0].contains("findings/tests.rs:"), "{finding:?}");
+        assert!(finding.waiting[0].contains("findings_tests.rs:"), "{finding:?}");
     }
 }
 

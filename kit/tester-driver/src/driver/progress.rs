@@ -263,7 +263,7 @@ mod tests {
 
     #[test]
     fn line_counts_the_failed_tests_and_has_the_command_of_the_first_cause() {
-        let Some(output) = crate::ChildTest::new().run(|| {
+        let Some(output) = crate::program::child_test::ChildTest::new().run(|| {
             for (path, message) in [("b::late_2B", "no commit"), ("c::early_2A", "no leader")] {
                 let mut failed = crate::report::outcome::FailedRun::example(message, Some(path));
                 failed.run.test.path = path.to_owned();

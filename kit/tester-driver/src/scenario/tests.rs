@@ -307,7 +307,7 @@ fn a_written_script_is_saved_and_gives_the_same_run_as_its_file() {
 
 #[test]
 fn elapsed_ignores_a_stopped_server_clock() {
-    crate::test_in_virtual_time("Test: the time of a failure", |context| {
+    crate::driver::entry::test_in_virtual_time("Test: the time of a failure", |context| {
         let toy = ToyLab::servers(context, 2);
         toy.0.tick_for(0, ms(3000));
         let context = context.clone();
@@ -321,7 +321,8 @@ fn the_player_shows_debug_lines_on_request() {
     std::fs::write(&request, r#"{"name": "a", "text": "servers 3", "seed": 1}"#).unwrap();
     for (name, value, count) in [("VERBOSE", "0", 0), ("VERBOSE", "1", 1), ("RUST_LOG", "TEST", 1)]
     {
-        let child = crate::ChildTest::new().env(record::scenario::REQUEST, request.path());
+        let child = crate::program::child_test::ChildTest::new()
+            .env(record::scenario::REQUEST, request.path());
         let run =
             child.env(name, value).arg("--nocapture").run(|| super::test_own::<ToyLab>(|| {}));
         let Some(output) = run else { return };
@@ -338,7 +339,8 @@ fn the_player_reports_an_impossible_command_as_no_progress() {
         let request = tempfile::NamedTempFile::new().unwrap();
         let json = format!(r#"{{"name": "a", "text": "servers 3\n{line}", "seed": 1}}"#);
         std::fs::write(&request, json).unwrap();
-        let child = crate::ChildTest::new().env(record::scenario::REQUEST, request.path());
+        let child = crate::program::child_test::ChildTest::new()
+            .env(record::scenario::REQUEST, request.path());
         let run = child.arg("--nocapture").run(|| super::test_own::<ToyLab>(|| {}));
         let Some(output) = run else { return };
         let ending = output.stderr.lines().find_map(|line| match Event::split(line).1 {

@@ -8,7 +8,7 @@ use labrt::thread::sleep;
 use tester::faults::{Crashes, Faults, Kind, Walk};
 use tester::{ChildTest, Cluster, Context, Net, ensure_eq, ms};
 
-/// S0 is the primary. Two bugs: it ignores a failed forward, and `Cut` panics on short values.
+/// S0 is the primary. Two bugs: it ignores a failed forward, and `Cut` panics inside std.
 struct Store {
     backup: ClientEnd,
     /// A hash map, to check that iteration order does not affect the comparison of states.
@@ -32,7 +32,7 @@ impl Store {
             .method("Forward", move |pair: KeyValue| backup.append(&pair))
             .method("Get", move |key: String| reader.data.lock().get(&key).cloned())
             .method("Cut", move |key: String| {
-                cutter.data.lock().entry(key).or_default().drain(..9);
+                cutter.data.lock().entry(key).or_default().repeat(usize::MAX).len()
             });
         vec![service]
     }

@@ -16,8 +16,8 @@ use super::Gradebook;
 use crate::grader::csv_table::Table;
 use crate::grader::grade_column::Cell;
 use crate::grader::report::write_file;
-use crate::grader::results::Results;
 use crate::grader::roster::{Field, Roster};
+use crate::grader::uploads::Upload;
 
 /// The [key](Roster::key) of a student, and the heading of a column.
 type CellName = (String, String);
@@ -60,9 +60,9 @@ pub(super) struct Edits {
 }
 
 impl Edits {
-    pub(super) fn find(gradebook: &Gradebook, results: &Results) -> Self {
+    pub(super) fn find(gradebook: &Gradebook, uploads: &[Upload]) -> Self {
         let Gradebook { roster, path, column, .. } = gradebook;
-        let tests = results.submissions.iter().flat_map(|grade| &grade.tests);
+        let tests = uploads.iter().flat_map(|upload| &upload.result).flat_map(|grade| &grade.tests);
         let parts = tests.map(|test| test.part.clone()).collect();
         let mut edits = Edits { parts, ..Edits::default() };
         if !fs::metadata(path).is_ok_and(|file| file.is_file() && file.len() > 0) {

@@ -9,7 +9,7 @@ use labrt::time::Instant;
 use record::frame::{FIRST_LINE, Frame, OMIT_PRIVATE};
 use serde_json::{Value, json};
 
-use crate::ChildTest;
+use crate::program::child_test::ChildTest;
 use crate::scenario::{Command, Lab, Painter, Stage, States, client, read_view, test_own};
 use tester_core::{Cluster, Net, Node, Setup, ms};
 
