@@ -11,6 +11,7 @@ fn results_are_merged_without_loss() {
         (include_str!("../releases/ec1a568/results.json"), "2 runs, 1 failed"),
         (include_str!("../releases/1367befd/results.json"), "2 runs, 2 failed"),
         (include_str!("../releases/9c8ef891/results.json"), "1 run passed with a broken rule"),
+        (include_str!("../releases/ac362291/results.json"), "4 runs, 4 failed"),
     ] {
         let sandbox = Sandbox::new();
         std::fs::write(sandbox.path("old.json"), stored).unwrap();
