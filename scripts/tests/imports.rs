@@ -34,7 +34,7 @@ fn assert_apart(folder: &str, commands: &[&str]) {
 }
 
 /// The folders of `tester-core`, the lowest first.
-const LAYERS: [&str; 4] = ["run", "rules", "faults", "cluster"];
+const LAYERS: [&str; 5] = ["run", "replay", "rules", "faults", "cluster"];
 
 /// The files that may import a higher folder.
 const UPWARDS: [(&str, &str); 5] = [

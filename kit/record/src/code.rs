@@ -16,8 +16,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::batch::Batch;
 
-/// The macros and attributes that make the compiler read an additional file.
-const INCLUDE_MARKERS: [&str; 4] = ["include!", "include_str!", "include_bytes!", "#[path"];
+/// The macros that make the compiler read an additional file, as the attribute `path` does.
+const INCLUDE_MACROS: [&str; 3] = ["include", "include_str", "include_bytes"];
 
 /// Source hashes by lab folder. The default means unknown code, which never counts as current.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -147,7 +147,12 @@ fn read_with_includes(lab: &Path, mut files: Vec<PathBuf>) -> FileContents {
 
 /// Returns the string literals that may name an included file.
 fn included_names(code: &str) -> impl Iterator<Item = &str> {
-    let starts = INCLUDE_MARKERS.iter().flat_map(|word| code.split(word).skip(1));
+    // This crate is not optimised, so only the search for a single character is fast.
+    let is_macro = |at: &usize| INCLUDE_MACROS.iter().any(|name| code[..*at].ends_with(name));
+    let macros = code.match_indices('!').map(|(at, _)| at).filter(is_macro);
+    let paths =
+        code.match_indices('#').map(|(at, _)| at).filter(|&at| code[at..].starts_with("#[path"));
+    let starts = macros.chain(paths).map(|at| &code[at..]);
     let calls = starts.filter_map(|rest| rest.split([';', ']']).next());
     calls.flat_map(|call| call.split('"').skip(1).step_by(2))
 }

@@ -7,6 +7,7 @@
 //! | [`run`] | what all parts of a run share: its options and its [`Context`] |
 //! | [`rules`] | invariants, checked after each step |
 //! | [`faults`] | randomized and systematic fault injection for the torture tests |
+//! | [`replay`] | what a replay records at each event |
 //! | [`cluster`] | the servers of a test and their network; also as [`processes`] |
 
 // Clippy accepts this only for a whole crate.
@@ -15,6 +16,7 @@
 pub mod cluster;
 pub mod faults;
 pub mod platform;
+pub mod replay;
 pub mod rules;
 pub mod run;
 

@@ -14,7 +14,7 @@ pub trait Fields<'a> {
 
 impl<'a> What<'a> {
     /// Parses an event. Returns `None` if its kind is not a step, or if it lacks a field.
-    pub fn read(kind: &str, fields: &dyn Fields<'a>) -> Option<Self> {
+    pub fn read(kind: &str, fields: &impl Fields<'a>) -> Option<Self> {
         let number = |field| fields.number(field);
         let is = |field| fields.number(field) == Some(1);
         let text = fields.text("text").unwrap_or_default();
@@ -81,7 +81,7 @@ impl<'a> What<'a> {
     }
 }
 
-fn parse_fault<'a>(kind: &str, fields: &dyn Fields<'a>) -> Option<Fault<'a>> {
+fn parse_fault<'a>(kind: &str, fields: &impl Fields<'a>) -> Option<Fault<'a>> {
     let peer = fields.number("peer");
     let on = fields.number("on") == Some(1);
     let servers = Parties(fields.number("servers").unwrap_or_default());

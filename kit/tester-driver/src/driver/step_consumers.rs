@@ -10,7 +10,7 @@ use story::{Progress, Search, Steps, TraceSummary};
 use crate::report::failure_report;
 use crate::report::function_names::with_functions;
 use crate::report::outcome::{Explanation, FailedRun, Outcome};
-use crate::report::steps::{SourceFiles, to_step};
+use tester_core::replay::steps::{SourceFiles, to_step};
 use tester_core::run::locks::Shared;
 use tester_core::run::options::RunOptions;
 

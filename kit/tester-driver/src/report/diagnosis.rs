@@ -8,8 +8,8 @@ use record::{Diagnosis, FailureKind, Finding};
 use crate::report::function_names::with_functions;
 use crate::report::order::{self, SortKey};
 use crate::report::outcome::FailedRun;
-use crate::report::steps::is_under_test;
 use tester_core::VIEW_CAVEAT;
+use tester_core::replay::steps::is_under_test;
 use tester_core::run::options::RunOptions;
 
 /// A message with a long value keeps this many characters at each end.

@@ -13,9 +13,9 @@ use crate::report::failure_groups::Delivery;
 use crate::report::function_names::with_functions;
 use crate::report::layout::{Layout, Style};
 use crate::report::outcome::{Explanation, FailedRun};
-use crate::report::steps::is_under_test;
 use crate::report::{difference, footer, hints, logging, search};
 use tester_core::VIEW_CAVEAT;
+use tester_core::replay::steps::is_under_test;
 use tester_core::run::console;
 use tester_core::run::options::RunOptions;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use slips::Functions;
 
 use crate::program::invocation::invocation;
-use crate::report::steps::is_under_test;
+use tester_core::replay::steps::is_under_test;
 use tester_core::run::locks::Shared;
 
 /// The files that have been read, by their paths.

@@ -3,11 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use tester_core::run::locks::Shared;
+use crate::run::locks::Shared;
 
 /// What a search needs from a replay, and what the replay has missed.
 #[derive(Debug)]
-pub(crate) struct Coverage {
+pub struct Coverage {
     pub(super) range_nanos: RangeInclusive<u64>,
     /// Whether the replay saves its budget for the range.
     pub(super) reserves_budget: bool,
@@ -20,13 +20,14 @@ pub(crate) struct Coverage {
 }
 
 impl Coverage {
-    pub(crate) fn new(range_nanos: RangeInclusive<u64>) -> Self {
+    /// Starts with no missed state in this period.
+    pub fn new(range_nanos: RangeInclusive<u64>) -> Self {
         let (last_writes, over_budget, locked_servers) = Default::default();
         Coverage { range_nanos, reserves_budget: false, last_writes, over_budget, locked_servers }
     }
 
     /// Returns the coverage for a focused replay of a run that ends at `end`, if that can help.
-    pub(crate) fn for_focused_replay(&self, end: u64) -> Option<Self> {
+    pub fn for_focused_replay(&self, end: u64) -> Option<Self> {
         let is_whole_run = self.range_nanos.contains(&0) && self.range_nanos.contains(&end);
         if is_whole_run || self.over_budget.get().is_empty() {
             return None;
@@ -39,7 +40,8 @@ impl Coverage {
         })
     }
 
-    pub(crate) fn missed_state_notes(&self) -> Vec<String> {
+    /// Returns the report's notes about the states that could not be read.
+    pub fn missed_state_notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         for (servers, reason) in [
             (

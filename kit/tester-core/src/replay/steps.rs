@@ -4,7 +4,7 @@ use labrt::trace::{EventContext, Origin, Value};
 use record::step::{Fields, Site, Step, What};
 
 /// Converts an event to a step, if it has one. Does not allocate.
-pub(crate) fn to_step<'a>(moment: &EventContext<'a>) -> Option<Step<'a>> {
+pub fn to_step<'a>(moment: &EventContext<'a>) -> Option<Step<'a>> {
     let event = moment.event;
     let what = match moment.origin {
         Origin::Schedule => What::Resume { after: event.kind.name() },
@@ -22,7 +22,7 @@ pub(crate) fn to_step<'a>(moment: &EventContext<'a>) -> Option<Step<'a>> {
 
 /// Caches what each source file belongs to, because most steps need this.
 #[derive(Default)]
-pub(crate) struct SourceFiles(Vec<SourceFile>);
+pub struct SourceFiles(Vec<SourceFile>);
 
 #[derive(Clone, Copy)]
 struct SourceFile {
@@ -34,11 +34,12 @@ struct SourceFile {
 
 impl SourceFiles {
     /// Returns whether a step's source location is outside the framework.
-    pub(crate) fn is_user_code(&mut self, step: &Step<'_>) -> bool {
+    pub fn is_user_code(&mut self, step: &Step<'_>) -> bool {
         step.site.is_some_and(|site| self.get(site.file).is_user_code)
     }
 
-    pub(crate) fn is_under_test(&mut self, step: &Step<'_>) -> bool {
+    /// Returns whether a step's source location is in the code under test.
+    pub fn is_under_test(&mut self, step: &Step<'_>) -> bool {
         step.site.is_some_and(|site| self.get(site.file).is_under_test)
     }
 
@@ -55,7 +56,7 @@ impl SourceFiles {
 }
 
 /// Returns whether a source file belongs neither to the framework nor to a test.
-pub(crate) fn is_under_test(file: &str) -> bool {
+pub fn is_under_test(file: &str) -> bool {
     !labrt::is_framework(file) && file.split(['/', '\\']).all(|name| name != "tests")
 }
 

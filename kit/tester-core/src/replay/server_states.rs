@@ -1,5 +1,5 @@
 //! Records each server's state changes during a replay. The states come from
-//! [`Node::describe`](tester_core::Node::describe), so this works with any implementation.
+//! [`Node::describe`](crate::Node::describe), so this works with any implementation.
 
 mod coverage;
 
@@ -11,12 +11,12 @@ use labrt::time::Duration;
 use labrt::trace::{Declared, Event, EventContext, Origin, Recorder};
 use record::step::{Step, What};
 
-pub(crate) use self::coverage::Coverage;
-use crate::report::steps::{SourceFiles, to_step};
-use tester_core::run::annotations;
-use tester_core::run::budget::Budget;
-use tester_core::run::context::Context;
-use tester_core::run::sampler::StateForm;
+pub use self::coverage::Coverage;
+use crate::replay::steps::{SourceFiles, to_step};
+use crate::run::annotations;
+use crate::run::budget::Budget;
+use crate::run::context::Context;
+use crate::run::sampler::StateForm;
 
 labrt::trace_events! {
     /// Under the lock at `site`, the thread has changed the state of a server, which is now `text`.
@@ -35,20 +35,22 @@ const END_MARGIN: Duration = Duration::from_micros(100);
 
 /// The time range and budget for recording states.
 #[derive(Clone, Debug)]
-pub(crate) struct Window {
-    pub(crate) from: Duration,
-    pub(crate) until: Duration,
+pub struct Window {
+    /// The beginning of the period.
+    pub from: Duration,
+    /// Its end.
+    pub until: Duration,
     /// Describing a long log is slow. So every step is sampled only for this many bytes at the
     /// start, and for about as many before the end.
-    pub(crate) budget_bytes: usize,
+    pub budget_bytes: usize,
     /// Whether a state is also read for each new role, because a page shows both together.
-    pub(crate) reads_on_role_change: bool,
+    pub reads_on_role_change: bool,
     /// Whether to record [leader changes](super::leader_changes) too.
-    pub(crate) records_leaders: bool,
+    pub records_leaders: bool,
     /// The sizes of the saved states that a restart will show.
-    pub(crate) restart_sizes: Arc<[usize]>,
+    pub restart_sizes: Arc<[usize]>,
     /// Set only for a search.
-    pub(crate) coverage: Option<Arc<Coverage>>,
+    pub coverage: Option<Arc<Coverage>>,
 }
 
 /// A server's last recorded state, and what has happened since.
@@ -78,7 +80,7 @@ struct StateRecorder {
 }
 
 /// Wraps `record` to add state changes.
-pub(crate) fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
+pub fn recorder(context: Context, window: Window, mut record: Recorder) -> Recorder {
     if window.records_leaders {
         record = super::leader_changes::recorder(context.clone(), record);
     }
@@ -170,7 +172,7 @@ impl StateRecorder {
         }
     }
 
-    /// Reads a state after [`note_change`](tester_core::note_change), without blaming that call site.
+    /// Reads a state after [`note_change`](crate::note_change), without blaming that call site.
     fn on_noted_change(&mut self, moment: &EventContext<'_>, record: &mut Recorder) {
         if let Some(peer) = moment.server
             && self.should_read(peer, moment.event)

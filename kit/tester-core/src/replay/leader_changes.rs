@@ -1,4 +1,4 @@
-//! Records leader changes during a replay by polling [`Node::is_leader`](tester_core::Node::is_leader),
+//! Records leader changes during a replay by polling [`Node::is_leader`](crate::Node::is_leader),
 //! so that the trace summary need not infer them from messages.
 
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use labrt::sync::{if_unlocked, peek_at};
 use labrt::time::Duration;
 use labrt::trace::{Declared, Event, EventContext, Origin, Recorder};
 
-use tester_core::run::context::Context;
+use crate::run::context::Context;
 
 labrt::trace_events! {
     /// A server newly reports that it is the leader.
