@@ -62,7 +62,7 @@ fn students_see_nothing_of_the_hidden_tests() {
             0.0,
             "--> kvsrv/tests/kvsrv/harness.rs",
         ),
-        ("path", format!("{PUT_SIGNATURE} #[path = {exam}] mod exam;"), 0.0, "couldn't read"),
+        ("path", format!("{PUT_SIGNATURE} #[path = {exam}] mod exam;"), 0.0, "couldn't find file"),
         (
             "returns",
             "pub fn put(&self, k: &str, v: &str) -> u8 { self.set(k, v); 1 }".to_owned()
