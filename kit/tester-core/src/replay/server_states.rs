@@ -45,7 +45,7 @@ pub struct Window {
     pub budget_bytes: usize,
     /// Whether a state is also read for each new role, because a page shows both together.
     pub reads_on_role_change: bool,
-    /// Whether to record [leader changes](super::leader_changes) too.
+    /// Whether to record the changes of the leader too.
     pub records_leaders: bool,
     /// The sizes of the saved states that a restart will show.
     pub restart_sizes: Arc<[usize]>,
