@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 const DSTEST: &str = "-p scripts --no-default-features --features dstest";
-const LAB: &str = "-p scripts --no-default-features --features lab";
 
 /// Returns the libraries of a build, each with its version and features.
 fn libraries(selection: &str) -> BTreeSet<String> {
@@ -29,7 +28,8 @@ fn dstest_compiles_nothing_that_only_lab_or_the_grader_needs() {
 #[test]
 #[cfg(target_os = "linux")]
 fn each_tool_reuses_the_libraries_of_the_previous_one() {
-    let [dstest, lab, staff] = [DSTEST, LAB, "-p staff"].map(libraries);
+    let lab = "-p scripts --no-default-features --features lab";
+    let [dstest, lab, staff] = [DSTEST, lab, "-p staff"].map(libraries);
     let mut rebuilt = Vec::from_iter(dstest.difference(&lab));
     rebuilt.retain(|line| !line.starts_with("scripts "));
     rebuilt.extend(lab.difference(&staff));

@@ -6,7 +6,7 @@
 //! | item | purpose |
 //! |---|---|
 //! | [`OsThread`] | a thread of this process: its CPU time, and whether it waits |
-//! | [`snapshot`], [`sample`] | what another thread does |
+//! | [`snapshot`], [`snapshot_of`], [`simulated_name`] | what another thread does |
 //! | [`thread_cpu`], [`process_cpu`] | CPU time |
 //! | [`peak_memory`], [`pause`] | a process that fills the memory |
 //! | [`on_fault`], [`with_signal_stack`], [`guard_size`] | stack overflows |
@@ -41,11 +41,11 @@ use macos as os;
 #[cfg(unix)]
 use unix as family;
 #[cfg(windows)]
-pub(crate) use windows_threads::{OsThread, pause, sample, snapshot};
+pub(crate) use windows_threads::{OsThread, pause, simulated_name, snapshot, snapshot_of};
 #[cfg(unix)]
 pub(crate) use {
     os::OsThread,
-    unix_snapshot::{pause, sample, snapshot},
+    unix_snapshot::{pause, simulated_name, snapshot, snapshot_of},
 };
 #[cfg(windows)]
 use {windows as family, windows as os};

@@ -32,8 +32,11 @@ static SKIP_IF_IN_LIBC: AtomicBool = AtomicBool::new(false);
 /// Whether the signalled thread has answered.
 static HAS_REPLIED: AtomicBool = AtomicBool::new(false);
 
-/// The simulated thread that was running when the handler rejected a request.
-static LABEL_IN_LIBC: Mutex<LineBuffer> = Mutex::new(LineBuffer::EMPTY);
+/// The handler also rejects the request if a different simulated thread runs.
+static WANTED_NAME: Mutex<Option<String>> = Mutex::new(None);
+
+/// The simulated thread that was running at the latest request.
+static RUNNING_NAME: Mutex<LineBuffer> = Mutex::new(LineBuffer::EMPTY);
 
 /// The answer, unless the handler has rejected the request.
 static SNAPSHOT_REPLY: Mutex<Option<Snapshot>> = Mutex::new(None);
@@ -51,26 +54,33 @@ pub(crate) fn pause(threads: &[OsThread]) {
     std::thread::sleep(PAUSE_PERIOD);
 }
 
-/// Takes a snapshot of a computing thread. Inside libc, it has only the simulated thread's name.
-pub(crate) fn sample(thread: OsThread) -> Snapshot {
-    *LABEL_IN_LIBC.lock() = LineBuffer::EMPTY;
-    request_snapshot(thread, true).unwrap_or_else(|| Snapshot {
-        thread: LABEL_IN_LIBC.lock().text().to_owned(),
-        ..Snapshot::default()
-    })
+/// Returns the name of the simulated thread that a thread runs now, which costs little.
+pub(crate) fn simulated_name(thread: OsThread) -> String {
+    request_snapshot(thread, true, Some("none, because each name has quotes"));
+    RUNNING_NAME.lock().text().to_owned()
+}
+
+/// Takes a snapshot of a computing thread, if it runs this simulated thread now.
+pub(crate) fn snapshot_of(thread: OsThread, name: &str, skip_if_in_libc: bool) -> Option<Snapshot> {
+    request_snapshot(thread, skip_if_in_libc, Some(name))
 }
 
 /// Takes a snapshot of a thread. `is_computing` is false if the thread is blocked in the kernel.
 pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
     let attempts = if is_computing { MAX_SIGNAL_ATTEMPTS } else { 0 };
-    let answer = (0..attempts).find_map(|_| request_snapshot(thread, true));
+    let answer = (0..attempts).find_map(|_| request_snapshot(thread, true, None));
     // A thread that never leaves the C library is not in a short call such as `malloc`.
-    answer.or_else(|| request_snapshot(thread, false)).unwrap_or_default()
+    answer.or_else(|| request_snapshot(thread, false, None)).unwrap_or_default()
 }
 
 /// Signals a thread. Returns `None` if it rejects the request; see [`SKIP_IF_IN_LIBC`].
-fn request_snapshot(thread: OsThread, skip_if_in_libc: bool) -> Option<Snapshot> {
+fn request_snapshot(
+    thread: OsThread,
+    skip_if_in_libc: bool,
+    name: Option<&str>,
+) -> Option<Snapshot> {
     let _request = REQUEST_LOCK.lock();
+    *WANTED_NAME.lock() = name.map(str::to_owned);
     *SNAPSHOT_REPLY.lock() = None;
     SKIP_IF_IN_LIBC.store(skip_if_in_libc, Relaxed);
     HAS_REPLIED.store(false, Relaxed);
@@ -89,8 +99,11 @@ extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &l
     if ASKED_THREAD.compare_exchange(OsThread::current().0, 0, Relaxed, Relaxed).is_err() {
         return std::thread::sleep(PAUSE);
     }
-    if SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
-        sim::current().and_then(|sim| sim.write_current_label(&mut LABEL_IN_LIBC.lock()));
+    let mut name = LineBuffer::EMPTY;
+    sim::current().and_then(|sim| sim.write_current_label(&mut name));
+    let is_other = WANTED_NAME.lock().as_ref().is_some_and(|wanted| wanted != name.text());
+    *RUNNING_NAME.lock() = name;
+    if is_other || SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
         return HAS_REPLIED.store(true, Relaxed);
     }
     let mut snapshot = Snapshot { frames: backtrace::capture_unfiltered(), ..Snapshot::default() };

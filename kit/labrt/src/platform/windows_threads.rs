@@ -157,8 +157,12 @@ pub(crate) fn pause(_threads: &[OsThread]) {
     std::thread::sleep(Duration::from_millis(50));
 }
 
-pub(crate) fn sample(thread: OsThread) -> Snapshot {
-    snapshot(thread, true)
+pub(crate) fn simulated_name(thread: OsThread) -> String {
+    snapshot(thread, true).thread
+}
+
+pub(crate) fn snapshot_of(thread: OsThread, name: &str, _: bool) -> Option<Snapshot> {
+    Some(snapshot(thread, true)).filter(|snapshot| snapshot.thread == name)
 }
 
 /// Takes a snapshot of a thread. Its [`Activity`] is thread-local, so only the id is filled in.

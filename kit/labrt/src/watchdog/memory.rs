@@ -18,10 +18,10 @@ use crate::platform::{self, OsThread, Snapshot};
 const BYTES_PER_RUN: u64 = 50_000_000;
 
 /// A simulation may switch threads between two samples, so the report takes the commonest thread.
-const MIN_SAMPLES: usize = 15;
+const SAMPLES: usize = 15;
 
-/// Sampling goes on until it catches that thread outside libc, while the thread goes on allocating.
-const MAX_SAMPLES: usize = 100;
+/// How long the report tries to catch that thread outside libc, while it goes on allocating.
+const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The other threads go on allocating during the report, if slowly. So it must end in this time.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
@@ -113,24 +113,18 @@ fn slow_down_other_threads() {
 
 /// Returns a snapshot of the simulated thread that runs most.
 fn typical_snapshot(thread: OsThread) -> Snapshot {
-    let mut samples = Vec::new();
-    let mut commonest = String::new();
-    for _ in 0..MAX_SAMPLES {
-        samples.push(platform::sample(thread));
-        // The simulator's own code has no name.
-        let names = samples.iter().map(|it| &it.thread).filter(|name| !name.is_empty());
-        let count = |name: &&String| names.clone().filter(|other| other == name).count();
-        commonest = names.clone().max_by_key(count).cloned().unwrap_or_default();
-        let whole = samples.iter().rposition(|it| it.thread == commonest && !it.frames.is_empty());
-        if let Some(at) = whole.filter(|_| samples.len() >= MIN_SAMPLES) {
-            return samples.swap_remove(at);
+    let mut names = Vec::from_iter((0..SAMPLES).map(|_| platform::simulated_name(thread)));
+    // The simulator's own code has no name.
+    names.retain(|name| !name.is_empty());
+    let count = |name: &&String| names.iter().filter(|other| other == name).count();
+    let name = names.iter().max_by_key(count).cloned().unwrap_or_default();
+    let begin = Instant::now();
+    while begin.elapsed() < 2 * SNAPSHOT_TIMEOUT {
+        // A thread that never leaves libc is not in a short call such as `malloc`.
+        let skips_libc = begin.elapsed() < SNAPSHOT_TIMEOUT;
+        if let Some(snapshot) = platform::snapshot_of(thread, &name, skips_libc) {
+            return Snapshot { thread: name, ..snapshot };
         }
     }
-    // A thread that never leaves libc is not in a short call such as `malloc`.
-    let last = platform::snapshot(thread, false);
-    if last.thread == commonest {
-        last
-    } else {
-        Snapshot { thread: commonest, ..Snapshot::default() }
-    }
+    Snapshot { thread: name, ..Snapshot::default() }
 }

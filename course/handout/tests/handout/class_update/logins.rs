@@ -68,6 +68,7 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
     let by_remote =
         format!("{right}[includeIf \"hasconfig:remote.*.url:http://**\"]\npath=stranger");
     let search_path = env::var("PATH").unwrap();
+    #[cfg_attr(not(unix), expect(unused_mut, reason = "only Unix has the script"))]
     let mut search_paths = vec![search_path.clone()];
     #[cfg(unix)]
     {
