@@ -22,6 +22,9 @@ pub(crate) const FOLDER: &str = "course/bugs";
 /// The files and folders that would give the seeded bugs away.
 pub(crate) const SPOILER_PATHS: [&str; 2] = [FOLDER, "docs/bugs.md"];
 
+/// Begins the first line of a patch that applies on top of another one.
+const EXTENDS: &str = "Extends: ";
+
 const MAX_SUGGESTIONS: usize = 3;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -29,18 +32,23 @@ pub(crate) struct Patch {
     /// Folder and file name: `raft/restart-forgets-vote`.
     pub(crate) name: String,
     pub(crate) path: PathBuf,
-    /// The text of the patch, with its header.
+    /// The text of the patch, with its header. It includes the diff of a patch that it extends.
     pub(crate) text: String,
+    pub(crate) is_extension: bool,
     /// The expected outcome of the tests.
     pub(crate) expect: Expectation,
 }
 
 impl Patch {
     /// Reads a patch: its header, an empty line and a diff of the sources of solutions.
-    fn parse(folder: &str, path: &Path, text: String) -> Result<Self> {
+    fn parse(folder: &str, path: &Path, mut text: String) -> Result<Self> {
+        let is_extension = text.starts_with(EXTENDS);
+        if is_extension {
+            text = with_base(path, &text)?;
+        }
         let name = format!("{folder}/{}", path.file_stem().unwrap_or_default().to_string_lossy());
         let expect = Expectation::parse(&name, &text)?;
-        let patch = Patch { name, path: path.to_owned(), text, expect };
+        let patch = Patch { name, path: path.to_owned(), text, is_extension, expect };
         check_diff_paths(patch.bug(), patch.text.split_once("\n\n").map_or("", |(_, diff)| diff))?;
         Ok(patch)
     }
@@ -77,6 +85,16 @@ impl Patch {
     pub(crate) fn header(&self) -> &str {
         self.text.split_once("\n\n").map_or("", |(header, _)| header)
     }
+}
+
+/// Removes the line `Extends: NAME`, and puts the diff of that patch before this patch's own.
+fn with_base(path: &Path, text: &str) -> Result<String> {
+    let (first_line, rest) = text.split_once('\n').unwrap_or((text, ""));
+    let name = first_line.trim_start_matches(EXTENDS);
+    let base = path.with_file_name(format!("../{name}.patch"));
+    let base = std::fs::read_to_string(&base).with_context(|| error_context("read", &base))?;
+    let (_, base_diff) = base.split_once("\n\n").unwrap_or_default();
+    Ok(rest.replacen("\n\n", &format!("\n\n{base_diff}"), 1))
 }
 
 /// Checks that a diff changes only sources: of the bug's package, or else of plain solutions.
@@ -264,7 +282,7 @@ mod tests {
         let patch = |name: &str| {
             let text = format!("{HEADER}\n\n{DIFF}");
             let expect = Expectation::parse(name, &text).unwrap();
-            Patch { name: name.to_owned(), path: PathBuf::new(), text, expect }
+            Patch { name: name.to_owned(), path: PathBuf::new(), text, is_extension: false, expect }
         };
         let patches = ["kvraft/stale", "raft/forgets-vote", "raft/slow"].map(patch);
         let mut bugs = bugs(&patches);

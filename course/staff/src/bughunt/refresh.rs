@@ -118,6 +118,9 @@ fn rebase(repository: &Path, patch: &Patch) -> Result<String> {
     if files.iter().all(is_unique) && git::apply(repository, &["--check"], &patch.text).is_ok() {
         return Ok(patch.text.clone());
     }
+    if patch.is_extension {
+        bail!("it extends another patch; refresh that one first, and then check again");
+    }
     let diff = apply(repository, patch, &files).and_then(|()| diff(repository, &files));
     reset(repository)?;
     Ok(format!("{}\n\n{}", patch.header(), diff?))
