@@ -104,6 +104,7 @@ const THIRD: &str = "S1 T2 v1 L [1,1,2,2]; S2 T2 v1 [1,1,2]; S1 T2 v1 L [1,1,2,2
 
 script!(a_term_falls: "S0 T2", "S0 T1" => "S0 breaks rule 1 of book/src/labs/raft-2a");
 script!(a_second_vote: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1 v2" => "S1 breaks rule 2 of");
+script!(a_second_vote_for_itself: "S0 T1 v0; S1 T1 v0; S1 T1 v1" => "S1 votes for itself in term 1, after S0");
 script!(a_vote_taken_back: "S0 T1 v0; S2 T1 v2; S1 T1 v0; S1 T1; S1 T1 v2" => "takes back", "vote S0 → none");
 script!(a_vote_of_an_old_term: "S0 T1 v0; S1 T2; S1 T2 v0" => "S1 either obeys a wrong request, or breaks rule 5 of");
 script!(a_vote_for_an_older_log: FIRST, "S2 T2 v2; S1 T2 v2 [1,1]" => "S1 either obeys a wrong request, or breaks rule 7 of");

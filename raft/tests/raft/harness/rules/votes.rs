@@ -78,23 +78,25 @@ fn may_forget(memory: &Memory, view: &View, candidate: usize) -> bool {
 
 /// A candidate that has given up may vote for another one, and any server for the leader.
 pub(super) fn a_server_votes_once(memory: &Memory, step: &Step, _: &Servers) -> Verdict {
-    let Some((_, after)) = step.change() else { return Ok(()) };
-    let Some((second, first)) = new_vote(step).zip(memory.servers[step.server].vote.as_ref())
+    let Some((before, after)) = step.change() else { return Ok(()) };
+    let Some((second, first)) = after.voted_for.zip(memory.servers[step.server].vote.as_ref())
     else {
         return Ok(());
     };
     let Vote { term, candidate, cleared, .. } = first;
     if *term != after.term
+        || (before.term, before.voted_for) == (after.term, after.voted_for)
         || [second, step.server].contains(candidate)
         || memory.has_led(second, *term)
     {
         return Ok(());
     }
+    let second = if second == step.server { "itself".to_owned() } else { format!("S{second}") };
     let broken = match cleared {
         Some(cleared) => cleared.broke(format!(
-            "it takes back its vote for S{candidate} in term {term}, and later votes for S{second}"
+            "it takes back its vote for S{candidate} in term {term}, and later votes for {second}"
         )),
-        None => step.broke(format!("it votes for S{second} in term {term}, after S{candidate}")),
+        None => step.broke(format!("it votes for {second} in term {term}, after S{candidate}")),
     };
     Err(broken.in_field("voted_for"))
 }
