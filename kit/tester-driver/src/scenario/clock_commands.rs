@@ -158,6 +158,9 @@ impl Stage {
     /// Returns true once `goal` does, and false at the limit. It asks `goal` only after a thread has
     /// run, and at the limit. The remaining messages still wait.
     ///
+    /// A server may act right after it has answered `goal`. For example, an event loop returns its
+    /// term, and then begins an election. So a message waits until `goal` has been asked again.
+    ///
     /// Some servers make one call at a time, so a held message would block its link. If no call has
     /// come on such a link when the exchange gets quiet, the held call fails.
     pub fn exchange(
@@ -173,13 +176,15 @@ impl Stage {
         // Most steps of a clock wake no thread, and then the goal need not be asked again.
         let mut asked_at = None;
         loop {
-            if asked_at.is_none() || asked_at != labrt::steps::turns() {
+            let last_id = self.queue.with(|queue| queue.last_id);
+            let turns = labrt::steps::turns();
+            if turns.is_none() || asked_at != Some((turns, last_id)) {
                 if goal() {
                     return true;
                 }
-                asked_at = labrt::steps::turns();
+                asked_at = Some((labrt::steps::turns(), last_id));
             }
-            if self.route_pending(&mut traffic, decide, goal) {
+            if self.route_pending(last_id, &mut traffic, decide, goal) {
                 return true;
             }
             if traffic.quiet_time >= QUIET_PERIOD {
@@ -227,19 +232,21 @@ impl Stage {
         self.fail_held_calls(&|held| held.endpoints().0 == party)
     }
 
-    /// Applies `decide` to the pending messages. Stops and returns true once `goal` holds.
+    /// Applies `decide` to the pending messages up to an id. Stops and returns true once `goal` holds.
     fn route_pending(
         &self,
+        last_id: u64,
         traffic: &mut Traffic,
         decide: &dyn Fn(&Message) -> DeliveryDecision,
         goal: &dyn Fn() -> bool,
     ) -> bool {
-        self.drop_matching(&|envelope| decide(&envelope.message) == DeliveryDecision::Lost);
-        let mut arriving = self.queue.with(|queue| {
-            queue.take(&|envelope| {
-                !envelope.is_held && decide(&envelope.message) == DeliveryDecision::Arrives
-            })
-        });
+        let is = |envelope: &Envelope, decision| {
+            envelope.id <= last_id && !envelope.is_held && decide(&envelope.message) == decision
+        };
+        self.drop_matching(&|envelope| is(envelope, DeliveryDecision::Lost));
+        let mut arriving = self
+            .queue
+            .with(|queue| queue.take(&|envelope| is(envelope, DeliveryDecision::Arrives)));
         while let Some(first) = (0..arriving.len()).min_by_key(|&i| arriving[i].route()) {
             let envelope = arriving.remove(first);
             traffic.add(&envelope);
@@ -280,7 +287,7 @@ impl Stage {
         self.wait_until_idle();
     }
 
-    fn count_sent(&self, party: usize) -> usize {
+    pub(super) fn count_sent(&self, party: usize) -> usize {
         self.queue.with(|queue| {
             queue.envelopes.iter().filter(|envelope| envelope.route().0 == party).count()
         })

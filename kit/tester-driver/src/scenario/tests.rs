@@ -9,7 +9,7 @@ use record::scenario::Event;
 
 use super::player::{Observer, Player};
 use super::script::Script;
-use super::{Command, Lab, ScriptWriter, Stage, States, test_runner};
+use super::{Command, DeliveryDecision, Lab, Limit, ScriptWriter, Stage, States, test_runner};
 use crate::driver::single_run::{Replay, RunSetup, Test, TestKind, run_once};
 use crate::program::test_name::TestName;
 use crate::report::outcome::Outcome;
@@ -76,6 +76,19 @@ impl Lab for ToyLab {
             },
         },
         Command {
+            // The server sends while the goal is asked, and the goal holds from then on.
+            form: "race SERVER",
+            help: "",
+            run: |toy, with| {
+                let goal = || {
+                    let has_sent = toy.0.is_waiting(&|_| true);
+                    toy.0.tick_for(with.party, ms(1010));
+                    has_sent
+                };
+                assert!(toy.0.exchange(&[], Limit::Quiet, &|_| DeliveryDecision::Arrives, &goal));
+            },
+        },
+        Command {
             form: "nap SERVER TIME",
             help: "",
             run: |toy, with| {
@@ -128,6 +141,7 @@ fn play(commands: &str, seed: u64, is_recorded: bool) -> Outcome {
 #[test]
 fn each_command_has_its_effect_and_no_other() {
     for commands in [
+        "race S0; expect S1 0 0 0",
         "tick S0 60s; expect S0 0 0 0; expect S1 0 0 0; deliver all; expect S0 0 0 0",
         "tick S0; deliver 1; expect S1 1 0 0; expect S0 0 0 0; deliver 2; expect S0 0 1 0",
         "tick S0; drop S0 to S1; expect S0 0 0 0; tick S0 50ms; expect S0 0 0 1",
