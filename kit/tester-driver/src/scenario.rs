@@ -25,6 +25,7 @@ mod random_commands;
 mod random_search;
 mod script;
 mod script_writer;
+mod stalls;
 mod test_runner;
 #[cfg(test)]
 mod tests;
@@ -46,18 +47,18 @@ pub use test_runner::test_cases;
 pub use test_runner::test_random_cases;
 pub use test_runner::{test_own, test_text};
 
-/// Defines a `#[test]` that plays a file of the lab's folder `scenarios`. The arguments are the
-/// test's name, its [rules](tester_core::Context::checks_rules), the [`Lab`], and the file's name without
-/// `.scenario`. The call must be in the folder of the lab's `main.rs`.
+/// Defines a `#[test]` that plays files of the lab's folder `scenarios`, up to the first failure. The
+/// arguments are the test's name, its [rules](tester_core::Context::checks_rules), the [`Lab`], and
+/// each file's name without `.scenario`. The call must be in the folder of the lab's `main.rs`.
 ///
-/// The file is embedded in the test binary, because a grader's sandbox has no sources.
+/// The files are embedded in the test binary, because a grader's sandbox has no sources.
 #[macro_export]
 macro_rules! scenario_test {
-    ($name:ident, rules = $rules:literal, $lab:ty, $file:literal $(,)?) => {
+    ($name:ident, rules = $rules:literal, $lab:ty, $($file:literal),+ $(,)?) => {
         #[test]
         fn $name() {
-            let text = include_str!(concat!("../../scenarios/", $file, ".scenario"));
-            $crate::scenario::test_text::<$lab>($name, $rules, $file, text);
+            let files = [$(($file, include_str!(concat!("../../scenarios/", $file, ".scenario")))),+];
+            $crate::scenario::test_text::<$lab>($name, $rules, &files);
         }
     };
 }

@@ -89,6 +89,8 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
         ("election_restriction", "raft-2b:7"),
         ("late_append", "raft-2b:3"),
         ("repeated_append", "raft-2b:3"),
+        ("repeated_append", "retry-reads-the-entries"),
+        ("kept_vote", "election-after-a-vote"),
         ("restart_after_vote", "raft-2c:2"),
         ("figure_7", "raft-2b:2"),
         ("figure_8", "raft-2b:5"),

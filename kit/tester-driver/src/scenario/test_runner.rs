@@ -20,17 +20,24 @@ use crate::report::outcome::ScenarioFile;
 use tester_core::run::context::Context;
 use tester_core::run::options::RunOptions;
 
-/// Runs the test of a [`scenario_test!`](crate::scenario_test!). `test` is the test function.
+/// Runs the test of a [`scenario_test!`](crate::scenario_test!). `test` is the test function, and
+/// `files` has the name and the text of each scenario.
 ///
 /// # Panics
 ///
 /// As for [`test`](crate::test()).
 #[track_caller]
-pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, file: &str, text: &str) {
-    let name =
-        TestName::current(std::any::type_name_of_val(&test), &format!("Test: scenario {file}"));
-    let path = lab_folder().join(FOLDER).join(format!("{file}.{EXTENSION}"));
-    run(name, rules, &Player::new::<L>(), vec![(path, text.to_owned())]);
+pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, files: &[(&str, &str)]) {
+    let folder = lab_folder().join(FOLDER);
+    let mut names = Vec::new();
+    let mut texts = Vec::new();
+    for &(file, text) in files {
+        names.push(file);
+        texts.push((folder.join(format!("{file}.{EXTENSION}")), text.to_owned()));
+    }
+    let title = format!("Test: scenario {}", names.join(", then "));
+    let name = TestName::current(std::any::type_name_of_val(&test), &title);
+    run(name, rules, &Player::new::<L>(), texts);
 }
 
 /// Runs the test that plays all files in a lab's folder `scenarios/mine`, up to the first failure.
