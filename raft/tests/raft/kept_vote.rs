@@ -114,6 +114,8 @@ fn during_timeout(ctx: &Context, point: usize) {
 
     if !stage.tick_until_stall(0, point) {
         ctx.cases().omit_later_cases();
+    } else if point + 1 == MAX_STALLS {
+        ctx.warn(&format!("the cases stall a server only at its first {MAX_STALLS} points"));
     }
     stage.release(Messages::All);
     // Some Rafts handle a request only at their next tick.
@@ -126,7 +128,7 @@ fn during_timeout(ctx: &Context, point: usize) {
         _ => DeliveryDecision::Lost,
     };
     // A candidate may poll its votes.
-    stage.exchange(&[0, 1], Limit::Time(ms(200)), &decide, &|| false);
+    stage.exchange(&[0, 1, 2], Limit::Time(ms(200)), &decide, &|| false);
     // The harness fails the test if both lead the same term.
     play.state(1);
     play.state(0);
