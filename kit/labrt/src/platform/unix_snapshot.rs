@@ -32,8 +32,17 @@ static SKIP_IF_IN_LIBC: AtomicBool = AtomicBool::new(false);
 /// Whether the signalled thread has answered.
 static HAS_REPLIED: AtomicBool = AtomicBool::new(false);
 
-/// The handler also rejects the request if a different simulated thread runs.
-static WANTED_NAME: Mutex<Option<String>> = Mutex::new(None);
+/// What the handler is asked for.
+enum Request {
+    /// A snapshot of any code.
+    Snapshot,
+    /// A snapshot of this simulated thread. The handler rejects the request if a different one runs.
+    SnapshotOf(String),
+    /// Only [`RUNNING_NAME`].
+    Name,
+}
+
+static REQUEST: Mutex<Request> = Mutex::new(Request::Snapshot);
 
 /// The simulated thread that was running at the latest request.
 static RUNNING_NAME: Mutex<LineBuffer> = Mutex::new(LineBuffer::EMPTY);
@@ -56,31 +65,27 @@ pub(crate) fn pause(threads: &[OsThread]) {
 
 /// Returns the name of the simulated thread that a thread runs now, which costs little.
 pub(crate) fn simulated_name(thread: OsThread) -> String {
-    request_snapshot(thread, true, Some("none, because each name has quotes"));
+    send_request(thread, true, Request::Name);
     RUNNING_NAME.lock().text().to_owned()
 }
 
 /// Takes a snapshot of a computing thread, if it runs this simulated thread now.
 pub(crate) fn snapshot_of(thread: OsThread, name: &str, skip_if_in_libc: bool) -> Option<Snapshot> {
-    request_snapshot(thread, skip_if_in_libc, Some(name))
+    send_request(thread, skip_if_in_libc, Request::SnapshotOf(name.to_owned()))
 }
 
 /// Takes a snapshot of a thread. `is_computing` is false if the thread is blocked in the kernel.
 pub(crate) fn snapshot(thread: OsThread, is_computing: bool) -> Snapshot {
     let attempts = if is_computing { MAX_SIGNAL_ATTEMPTS } else { 0 };
-    let answer = (0..attempts).find_map(|_| request_snapshot(thread, true, None));
+    let answer = (0..attempts).find_map(|_| send_request(thread, true, Request::Snapshot));
     // A thread that never leaves the C library is not in a short call such as `malloc`.
-    answer.or_else(|| request_snapshot(thread, false, None)).unwrap_or_default()
+    answer.or_else(|| send_request(thread, false, Request::Snapshot)).unwrap_or_default()
 }
 
 /// Signals a thread. Returns `None` if it rejects the request; see [`SKIP_IF_IN_LIBC`].
-fn request_snapshot(
-    thread: OsThread,
-    skip_if_in_libc: bool,
-    name: Option<&str>,
-) -> Option<Snapshot> {
-    let _request = REQUEST_LOCK.lock();
-    *WANTED_NAME.lock() = name.map(str::to_owned);
+fn send_request(thread: OsThread, skip_if_in_libc: bool, request: Request) -> Option<Snapshot> {
+    let _guard = REQUEST_LOCK.lock();
+    *REQUEST.lock() = request;
     *SNAPSHOT_REPLY.lock() = None;
     SKIP_IF_IN_LIBC.store(skip_if_in_libc, Relaxed);
     HAS_REPLIED.store(false, Relaxed);
@@ -101,9 +106,13 @@ extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &l
     }
     let mut name = LineBuffer::EMPTY;
     sim::current().and_then(|sim| sim.write_current_label(&mut name));
-    let is_other = WANTED_NAME.lock().as_ref().is_some_and(|wanted| wanted != name.text());
+    let wants_snapshot = match &*REQUEST.lock() {
+        Request::Snapshot => true,
+        Request::SnapshotOf(wanted) => wanted == name.text(),
+        Request::Name => false,
+    };
     *RUNNING_NAME.lock() = name;
-    if is_other || SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
+    if !wants_snapshot || SKIP_IF_IN_LIBC.load(Relaxed) && !os::is_in_executable(context) {
         return HAS_REPLIED.store(true, Relaxed);
     }
     let mut snapshot = Snapshot { frames: backtrace::capture_unfiltered(), ..Snapshot::default() };
