@@ -11,16 +11,15 @@ use toolbox::runner::workspace::Workspace;
 
 /// Copies the libraries that Cargo has built for a workspace to a copy of the workspace.
 pub(crate) fn copy_build_cache(original: &Workspace, copy: &Workspace) -> Result<()> {
-    let ((original, from), (copy, to)) =
-        (root_and_debug_folder(original)?, root_and_debug_folder(copy)?);
-    let (from, to) = (from.join("build"), to.join("build"));
+    let (original, from) = root_and_build_folder(original)?;
+    let (copy, to) = root_and_build_folder(copy)?;
     copy_artifacts(&from, &to, &original, &copy).with_context(|| copy_error(&from, &to))
 }
 
-fn root_and_debug_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
+fn root_and_build_folder(workspace: &Workspace) -> Result<(PathBuf, PathBuf)> {
     let metadata = workspace.metadata()?;
     let target = workspace.target.as_ref().unwrap_or(&metadata.target_directory);
-    Ok((metadata.workspace_root, target.join("debug")))
+    Ok((metadata.workspace_root, target.join("debug").join("build")))
 }
 
 /// Marks what was built for the workspace at `original` as built for its copy. The build
@@ -87,7 +86,8 @@ fn copy_artifacts(from: &Path, to: &Path, original: &Path, copy: &Path) -> io::R
     fs::create_dir_all(to)?;
     for entry in entries {
         let entry = entry?;
-        let (path, to) = (entry.path(), to.join(entry.file_name()));
+        let path = entry.path();
+        let to = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
             copy_artifacts(&path, &to, original, copy)?;
         } else if !is_only_for_a_program(&path) {

@@ -200,7 +200,8 @@ fn polling_skips_an_idle_follower_but_sees_a_lease_end() {
         let node = cluster.node(0).unwrap();
         assert!(!cluster.leads(0) && !cluster.leads(0));
         assert_eq!(node.asked.get(), 1);
-        let (elected, lease) = (Arc::clone(&node), Duration::from_secs(1));
+        let elected = Arc::clone(&node);
+        let lease = Duration::from_secs(1);
         let elect = move || elected.lease_end.with(|end| *end = labrt::time::peek() + lease);
         thread::on_behalf_of(Some(0), || thread::spawn(elect)).join().unwrap();
         assert!(cluster.leads(0));
