@@ -91,9 +91,10 @@ fn write_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
             removed.with_context(|| error_context("remove", &path))?;
         }
     }
-    git::apply(folder, &[], &bug.text).map_err(Error::msg)?;
+    let patch = inline_includes(root, &bug.text)?;
+    git::apply(folder, &["--recount"], &patch).map_err(Error::msg)?;
     let answer = folder.join(ANSWER_FILE);
-    let text: String = bug.text.bytes().map(|byte| format!("{byte:02x}")).collect();
+    let text: String = patch.bytes().map(|byte| format!("{byte:02x}")).collect();
     fs::write(&answer, text).with_context(|| error_context("write", &answer))?;
     // Give all files the same modification time, or the newest file would reveal the bug.
     let now = FileTimes::new().set_modified(SystemTime::now());
@@ -105,6 +106,32 @@ fn write_exercise(root: &Path, bug: &Bug, folder: &Path) -> Result<()> {
         }
     }
     Ok(())
+}
+
+/// Replaces each `include!` of a file in the catalogue with that file's lines, because an
+/// exercise has no catalogue. The line counts of the hunks are wrong afterwards.
+fn inline_includes(root: &Path, patch: &str) -> Result<String> {
+    let mut inlined = String::new();
+    for line in patch.split_inclusive('\n') {
+        let Some(name) = included_file(line) else {
+            inlined.push_str(line);
+            continue;
+        };
+        let path = root.join(catalogue::FOLDER).join(name);
+        let code = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
+        for line in code.split_inclusive('\n') {
+            inlined.push('+');
+            inlined.push_str(line);
+        }
+    }
+    Ok(inlined)
+}
+
+/// Returns `NAME` for a line such as `+include!("../../../bugs/NAME");`.
+fn included_file(line: &str) -> Option<&str> {
+    let path = line.trim_end().strip_prefix("+include!(\"")?.strip_suffix("\");")?;
+    let (_, name) = path.split_once("/bugs/")?;
+    Some(name)
 }
 
 /// Prints the patch that `--play` applied in a folder.

@@ -23,6 +23,17 @@ fn a_copy_hides_one_bug() {
 }
 
 #[test]
+fn a_copy_has_the_code_that_its_bug_includes_from_the_catalogue() {
+    let include = "include!(\"../../course/bugs/shared.rs\");\npub fn grants";
+    let sandbox = Sandbox::new(&[("shared", "safety", "pub fn grants", include)]);
+    sandbox.write("course/bugs/shared.rs", "fn one() {}\nfn two() {}\n");
+    sandbox.run(0, "--play ../mine");
+    let code = sandbox.read("../mine/raft/src/lib.rs");
+    assert!(code.contains("\nfn one() {}\nfn two() {}\npub fn grants"), "{code}");
+    assert!(sandbox.run(0, "--reveal ../mine").stdout.contains("\n+fn two() {}\n"));
+}
+
+#[test]
 fn number_and_folder_are_optional() {
     let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     sandbox.run(0, "--play");
