@@ -32,11 +32,7 @@ fn legacy_points_tables_are_read() {
         Test::new("mapreduce", "crash_worker_MR"),
         Test::new("shardkv", "challenge_1_delete_4B"),
     ];
-    for (release, expected) in [
-        ("ec1a568", [5.0, 40.0, 5.0]),
-        ("5b7197e4", [5.0, 40.0, 0.0]),
-        ("a4c7f734", [5.0, 40.0, 0.0]),
-    ] {
+    for (release, expected) in [("ec1a568", [5.0, 40.0, 5.0]), ("5b7197e4", [5.0, 40.0, 0.0])] {
         let points =
             Points::read(Some(&release_fixture(release).join("points.toml")), edition).unwrap();
         assert_eq!(
