@@ -3,6 +3,7 @@
 use std::cell::{Cell, RefCell};
 use std::fmt;
 use std::rc::Rc;
+use std::sync::atomic::AtomicU8;
 
 use super::locals::{LocalValue, Locals};
 use crate::{real, sim};
@@ -41,10 +42,11 @@ macro_rules! thread_local {
             $(#[$attribute])*
             // As in std, the key is a constant, because an `impl` block cannot have a static.
             $visibility const $name: $crate::thread::LocalKey<$type> =
-                $crate::thread::LocalKey::new(|| $init, || {
+                $crate::thread::LocalKey::new(|| $init, {
                     // A linker may merge equal read-only statics, but never writable ones.
-                    static mut IDENTITY: u8 = 0;
-                    (&raw const IDENTITY).addr()
+                    static IDENTITY: ::core::sync::atomic::AtomicU8 =
+                        ::core::sync::atomic::AtomicU8::new(0);
+                    &IDENTITY
                 });
         )*
     };
@@ -55,9 +57,8 @@ macro_rules! thread_local {
 /// when it ends.
 pub struct LocalKey<T: 'static> {
     init: fn() -> T,
-    /// Returns the address that identifies the key, since a constant has none of its own. This is
-    /// a function because, before Rust 1.90, a constant cannot refer to a writable static.
-    address: fn() -> usize,
+    /// A static whose address identifies the key, since a constant has no address of its own.
+    identity: &'static AtomicU8,
 }
 
 /// The error of [`LocalKey::try_with`]: the thread is ending and has already
@@ -85,8 +86,8 @@ fn with_locals<R>(access: impl FnOnce(&mut Locals) -> R) -> Option<R> {
 impl<T: 'static> LocalKey<T> {
     /// Creates a key; for the macro.
     #[doc(hidden)]
-    pub const fn new(init: fn() -> T, address: fn() -> usize) -> Self {
-        LocalKey { init, address }
+    pub const fn new(init: fn() -> T, identity: &'static AtomicU8) -> Self {
+        LocalKey { init, identity }
     }
 
     /// Calls `body` with the value of the calling thread.
@@ -105,7 +106,7 @@ impl<T: 'static> LocalKey<T> {
     ///
     /// If the thread is ending and has already dropped the value.
     pub fn try_with<R>(&'static self, body: impl FnOnce(&T) -> R) -> Result<R, AccessError> {
-        let key = (self.address)();
+        let key = std::ptr::from_ref(self.identity).addr();
         let value = match with_locals(|locals| locals.get(key)) {
             Some(Some(Some(value))) => value,
             Some(None) => {
@@ -120,7 +121,7 @@ impl<T: 'static> LocalKey<T> {
 
     /// Initializes the calling thread's value. Returns `value` if it was already initialized.
     fn initialize(&'static self, value: T) -> Option<T> {
-        let key = (self.address)();
+        let key = std::ptr::from_ref(self.identity).addr();
         if with_locals(|locals| locals.get(key).is_none()) != Some(true) {
             return Some(value);
         }
