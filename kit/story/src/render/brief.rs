@@ -159,7 +159,7 @@ impl<'a> Briefs<'a> {
             let mut line = changes.fit(height, TEXT_WIDTH, values);
             if breach.is_some_and(|it| it.site.as_deref().unwrap_or_default().ends_with(site)) {
                 place_at = lines.len() + 1;
-            } else if self.needs_site(index, rank, site) {
+            } else if !site.is_empty() && !has_site_in_text(step) {
                 let short = |site: String, (path, name): &(&str, &str)| site.replace(path, name);
                 line += &format!(" ({})", self.files.iter().fold(site.to_owned(), short));
             }
@@ -174,26 +174,6 @@ impl<'a> Briefs<'a> {
             lines.insert(place_at, format!("{how} at {site}"));
         }
         lines.join("\n")
-    }
-
-    fn needs_site(&self, index: usize, rank: usize, site: &str) -> bool {
-        let step = &self.run[index];
-        let has_site =
-            |&it: &usize| it < index && self.run[it].changes.iter().any(|it| *it.site == *site);
-        match step.kind {
-            _ if site.is_empty() => false,
-            // Its text has the site.
-            Kind::Local if step.continuation.is_none() && !is_only_change(step) => false,
-            // The same line makes most changes of a key.
-            _ if self.evidence.key_info.is_some() => !self.shown.iter().any(has_site),
-            // The caller may have made the change, after the reply.
-            _ if self.evidence.named.is_divergence => true,
-            // The name of a method says where its handler is.
-            Kind::Arrival => {
-                rank == 0 && *step.changes[0].site == *site && self.evidence.named.breach.is_none()
-            }
-            _ => true,
-        }
     }
 
     /// Groups the changes of a step by their server and their source line.
@@ -228,6 +208,11 @@ impl<'a> Briefs<'a> {
 /// "S0's thread runs at raft.rs:7" says no more than its changes do.
 fn is_only_change(step: &Step) -> bool {
     step.is_only_change && step.reply.is_none() && has_visible_changes(step)
+}
+
+/// The text of such a step is "S0's thread runs at raft.rs:7".
+fn has_site_in_text(step: &Step) -> bool {
+    step.kind == Kind::Local && step.continuation.is_none() && !is_only_change(step)
 }
 
 /// A new channel, such as that of a waiting handler, shows nothing but `Sender { .. }`.
