@@ -79,7 +79,8 @@ pub(super) fn entries_survive_a_restart(memory: &Memory, step: &Step, _: &Server
     if after.has(entry) || !all_leaders_have(memory, terms, entry) {
         return Ok(());
     }
-    Err(confirmed
+    Err(memory.servers[step.server]
+        .last_save_since(confirmed)
         .broke(format!("it restarts without entry {index} of term {term}, which it has confirmed"))
         .in_field("terms")
         .with_fact("after the restart", format!("{after:?}")))

@@ -30,7 +30,8 @@ pub(super) fn a_vote_survives_a_restart(memory: &Memory, step: &Step, _: &Server
     if step.follows_gap && after.term == *term && may_forget(memory, after, *candidate) {
         return Ok(());
     }
-    Err(given
+    Err(memory.servers[step.server]
+        .last_save_since(given)
         .broke(format!(
             "it restarts without its vote for S{candidate} in term {term}, which others know of"
         ))
