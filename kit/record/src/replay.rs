@@ -48,6 +48,8 @@ pub struct Replay {
     pub program: Option<PathBuf>,
     /// Whether the run ends the process, so that libtest cannot show the output that it captures.
     pub ends_process: bool,
+    /// Whether to select the test by its name alone, because no other test's path contains it.
+    pub is_short: bool,
     variables: Vec<(String, String)>,
 }
 
@@ -125,7 +127,11 @@ impl Replay {
         let ignored = self.ignored.map(|flag| format!(" {flag}")).unwrap_or_default();
         let is_uncaptured = self.ends_process || self.variable("VERBOSE").is_some();
         let capture = if is_uncaptured { " --nocapture" } else { "" };
-        format!("{start} {test}{separator} --exact{ignored}{capture}")
+        if !self.is_short {
+            return format!("{start} {test}{separator} --exact{ignored}{capture}");
+        }
+        let separator = if ignored.is_empty() && capture.is_empty() { "" } else { separator };
+        format!("{start} {}{separator}{ignored}{capture}", name::leaf(test))
     }
 
     fn cargo_test(&self) -> String {

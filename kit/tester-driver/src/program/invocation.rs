@@ -30,6 +30,7 @@ pub(crate) struct Invocation {
     pub(crate) is_count_only: bool,
     /// The tests that the arguments match, including those that libtest ignores.
     matching_tests: Once<Option<Vec<String>>>,
+    all_tests: Once<Vec<String>>,
 }
 
 /// Returns the invocation of this process.
@@ -100,6 +101,19 @@ impl Invocation {
     /// Returns `None` if libtest gives no list. Only the first call asks libtest.
     pub(crate) fn matching_tests(&self) -> Option<&[String]> {
         self.matching_tests.get_or_init(|| list_tests(&self.arguments)).as_deref()
+    }
+
+    /// Returns the paths of all tests in this binary. Only the first call asks libtest.
+    pub(crate) fn all_tests(&self) -> &[String] {
+        self.all_tests.get_or_init(|| {
+            // A doc test or a binary with its own `main` would run again instead of listing.
+            let is_test = slips::test_crate_name(&tester_core::platform::self_path()).is_some();
+            if is_test && !self.has_any(&["--list"]) {
+                list_tests(&[""]).unwrap_or_default()
+            } else {
+                Vec::new()
+            }
+        })
     }
 
     pub(crate) fn runs_multiple_tests(&self) -> bool {

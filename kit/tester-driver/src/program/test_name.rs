@@ -52,6 +52,11 @@ impl TestName {
         name::leaf(&self.path)
     }
 
+    /// Returns whether the short name, as a filter, selects only this test from these paths.
+    pub(crate) fn is_unique_in(&self, paths: &[String]) -> bool {
+        paths.iter().filter(|path| path.contains(self.short_name())).eq([&self.path])
+    }
+
     /// Whether the name ends in the tag of a course's test, such as `2A`, `MR` or `2025`.
     pub(crate) fn is_course_test(&self) -> bool {
         name::tag(&self.path).is_some_and(|tag| tag != name::TORTURE)
@@ -135,6 +140,13 @@ mod tests {
     fn package_from_cargo_replaces_the_crate_name() {
         let name = TestName::parse("it::basic", Some("labrpc".to_owned()), "Test: basic");
         assert_eq!([name.package, name.path, name.title], ["labrpc", "basic", "Test: basic"]);
+    }
+
+    #[test]
+    fn a_name_is_unique_only_if_no_other_path_contains_it() {
+        let paths = ["a::vote_X", "a::late_vote_X", "b::log_X", "c::log_X"].map(str::to_owned);
+        let unique = paths.iter().filter(|path| TestName::of("raft", path).is_unique_in(&paths));
+        assert_eq!(Vec::from_iter(unique), ["a::late_vote_X"]);
     }
 
     #[test]

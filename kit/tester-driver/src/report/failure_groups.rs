@@ -161,7 +161,7 @@ impl Failures {
         let Some(&first) = self.reported().first() else { return String::new() };
         let count: usize = self.groups.iter().map(|group| group.tests.len()).sum();
         let tests = if count == 1 { "test has" } else { "tests have" };
-        let command = first.replay_command();
+        let command = first.short_command();
         format!(
             "; {count} {tests} failed, and this command reports the first cause:\n    {command}"
         )
@@ -333,7 +333,7 @@ fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String], screen: 
         text.push_indented(Style::Plain, &diagnosis::headline_with_caveat(&group.first));
         // A deferred report has the command. Any other report is far above the list.
         if kind == FailureKind::Todo || number == 1 && !group.is_deferred {
-            text.command(&group.first.replay_command());
+            text.command(&group.first.short_command());
         }
     }
     if groups.iter().any(|it| it.is_optional(screen)) {

@@ -62,7 +62,9 @@ fn write_command(text: &mut Layout, failed: &FailedRun, is_first: bool) {
         Clock::Real => "a real-time run cannot be repeated exactly; to try again:",
     };
     text.line(Style::Advice, label);
-    text.command(&failed.replay_command());
+    let command =
+        if text.is_for_stderr() { failed.short_command() } else { failed.replay_command() };
+    text.command(&command);
 }
 
 /// Writes the diagnosis of a real-time test's simulated version, which knows more about the bug.

@@ -44,12 +44,14 @@ pub(super) struct Layout {
     rows: usize,
     width: usize,
     has_colours: bool,
+    is_for_stderr: bool,
 }
 
 impl Layout {
     /// Creates a layout without colours.
     pub(super) fn plain() -> Self {
-        Layout { text: String::new(), rows: 0, width: printing::columns(), has_colours: false }
+        let width = printing::columns();
+        Layout { text: String::new(), rows: 0, width, has_colours: false, is_for_stderr: false }
     }
 
     /// Creates a layout whose rows do not depend on the terminal.
@@ -62,7 +64,7 @@ impl Layout {
         let has_colours = invocation().stderr_is_terminal
             && wants_colours(&|name| env::var(name).unwrap_or_default())
             && invocation().value_of("--color") != Some("never");
-        Layout { has_colours, ..Layout::plain() }
+        Layout { has_colours, is_for_stderr: true, ..Layout::plain() }
     }
 
     /// Creates an empty layout with the same width and colours.
@@ -81,6 +83,10 @@ impl Layout {
 
     pub(super) fn width(&self) -> usize {
         self.width
+    }
+
+    pub(super) fn is_for_stderr(&self) -> bool {
+        self.is_for_stderr
     }
 
     /// Adds lines, and wraps them.

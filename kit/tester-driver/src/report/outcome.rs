@@ -14,6 +14,7 @@ use record::warning::WarnedRuns;
 use record::{Finding, InvariantViolation};
 use serde::{Deserialize, Serialize};
 
+use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use tester_core::cluster::description::shorten;
 use tester_core::rules::comparison::Compared;
@@ -261,6 +262,13 @@ impl FailedRun {
 
     pub(crate) fn replay_command(&self) -> String {
         self.replay().line()
+    }
+
+    /// Returns the command for the screen. It is not for files, because a new test may match it too.
+    pub(crate) fn short_command(&self) -> String {
+        let mut replay = self.replay();
+        replay.is_short = self.run.test.is_unique_in(invocation().all_tests());
+        replay.line()
     }
 
     /// Returns the command that opens the run in the browser, if it has played a lab's scenario.

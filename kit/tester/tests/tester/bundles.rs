@@ -128,11 +128,8 @@ fn failed_run_leaves_a_complete_bundle() {
     assert!(folder.read("timeline.html").contains("the helper went wrong"));
 
     let failure = folder.read("failure.txt");
-    assert!(
-        output
-            .stderr
-            .contains(failure.split("backtrace of").next().expect("the text is not empty"))
-    );
+    let (report, _) = failure.split_once(replay).expect("the file has the exact command");
+    assert!(output.stderr.contains(report), "{report}");
     // Newer versions of Rust write `{closure#1}` for `{{closure}}`.
     assert!(failure.contains("bundles::fails::{"), "{failure}");
     assert!(!failure.contains("/rustc/"), "{failure}");

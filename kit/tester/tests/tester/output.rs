@@ -170,8 +170,7 @@ fn a_failure_names_message_site_servers_and_replay() {
         "tests/tester/output.rs:",
         "    at the end, S0 S1: alive=true, connected=true, incarnation=1\n",
         "seed 0x2a; to run it again:\n    LAB_SEED=0x2a cargo test",
-        " -p tester output::a_failure_names_message_site_servers_and_replay \
-             -- --exact\n",
+        " -p tester a_failure_names_message_site_servers_and_replay\n",
     ]);
 }
 

@@ -91,7 +91,7 @@ fn a_real_time_failure_ends_with_its_simulated_version() {
     let (_, real) = output.stderr.split_once("Test: processes").unwrap();
     let (before, end) = real.rsplit_once("the simulated version job_one fails too:").unwrap();
     assert!(before.contains("the count") && !before.contains("repeats"), "{before}");
-    assert!(end.contains("the fact") && end.ends_with(" programs::job_one -- --exact\n"), "{end}");
+    assert!(end.contains("the fact") && end.ends_with(" -p tester job_one\n"), "{end}");
 }
 
 #[test]
