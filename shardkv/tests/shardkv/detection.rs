@@ -22,7 +22,7 @@ caught!(
     broken(Mistake::ServesWhatItGaveAway),
     SEEDS,
     "get(\"",
-    "but the value ends there"
+    "but the value ends there" | "received \"\""
 );
 caught!(
     serves_what_it_awaits,

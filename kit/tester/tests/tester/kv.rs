@@ -279,7 +279,7 @@ caught!(
     },
     Fault::None,
     1,
-    "get(\"1\"): byte 0: expected \"14\", but the value ends there"
+    "get(\"1\"): expected \"14\", received \"\""
 );
 caught!(
     slow_operations_are_reported,

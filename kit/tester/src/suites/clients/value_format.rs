@@ -36,8 +36,26 @@ fn around_difference(value: &str, other: &str, chars: usize) -> Range<usize> {
     start..at + printing::prefix(&value[at..], chars).len()
 }
 
-/// Describes the first difference between two values, which is hard to see in long lines.
+fn are_short(one: &str, other: &str) -> bool {
+    one.chars().count().max(other.chars().count()) <= MAX_SHOWN_CHARS
+}
+
+/// Like [`first_difference`], but adds a line for each value if they are long.
+pub(crate) fn comparison(expected: &str, received: &str) -> String {
+    let difference = first_difference(expected, received);
+    if are_short(expected, received) {
+        return difference;
+    }
+    let (one, other) = (elide_against(expected, received), elide_against(received, expected));
+    format!("{difference}\n  expected {one}\n  received {other}")
+}
+
+/// Describes the first difference between two values, which is hard to see in long lines. Short
+/// values appear whole.
 pub(crate) fn first_difference(expected: &str, received: &str) -> String {
+    if are_short(expected, received) {
+        return format!("expected {expected:?}, received {received:?}");
+    }
     let at = common_prefix_len(expected, received);
     let next = |value: &str| match printing::prefix(&value[at..], MAX_SHOWN_CHARS) {
         "" => "the end of the value".to_owned(),
@@ -51,7 +69,7 @@ pub(crate) fn first_difference(expected: &str, received: &str) -> String {
 }
 
 /// Like [`Elided`], but shows the first difference if the end of `other` would look the same.
-pub(crate) fn elide_against(value: &str, other: &str) -> String {
+fn elide_against(value: &str, other: &str) -> String {
     let ends = value.chars().rev().zip(other.chars().rev());
     if ends.take_while(|(a, b)| a == b).count() < MAX_SHOWN_CHARS {
         return Elided(value).to_string();
@@ -98,10 +116,15 @@ mod tests {
 
     #[test]
     fn first_difference_is_a_whole_character() {
-        let expected = r#"byte 2: expected "b", but the value ends there"#;
-        assert_eq!(first_difference("xxb", "xx"), expected);
-        let expected = r#"byte 2: expected the end of the value, received "b""#;
-        assert_eq!(first_difference("xx", "xxb"), expected);
-        assert_eq!(first_difference("äöx", "äüx"), r#"byte 2: expected "öx", received "üx""#);
+        let long = |end| format!("{}{end}", "x".repeat(24));
+        let difference = |one, other| first_difference(&long(one), &long(other));
+        assert_eq!(difference("b", ""), r#"byte 24: expected "b", but the value ends there"#);
+        assert_eq!(difference("", "b"), r#"byte 24: expected the end of the value, received "b""#);
+        assert_eq!(difference("äöx", "äüx"), r#"byte 26: expected "öx", received "üx""#);
+    }
+
+    #[test]
+    fn short_values_appear_whole_and_once() {
+        assert_eq!(comparison("15", "16"), r#"expected "15", received "16""#);
     }
 }

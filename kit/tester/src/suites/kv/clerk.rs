@@ -4,7 +4,7 @@ use porcupine::Text;
 use porcupine::kv::{KvInput, KvOutput};
 
 use super::history::Client;
-use crate::clients::value_format::{Elided, diff_excerpt, elide_against, first_difference};
+use crate::clients::value_format::{Elided, comparison, diff_excerpt};
 use crate::clients::{RandomCalls, Store};
 use crate::ensure;
 use crate::unstable::note_access;
@@ -113,10 +113,8 @@ impl<C: Clerk> Client<C> {
                 expected: diff_excerpt(value, &found),
                 found: diff_excerpt(&found, value)
             },
-            "get({key:?}): {}\n  expected {}\n  received {}",
-            first_difference(value, &found),
-            elide_against(value, &found),
-            elide_against(&found, value)
+            "get({key:?}): {}",
+            comparison(value, &found)
         );
     }
 }
