@@ -6,8 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use labrt::sync::Mutex;
 use tester::Net;
 use tester::clients::{
-    Store, WRONG_REPLY_HINT, WaitingCalls, check_dead_server, check_outages,
-    check_reads_at_old_leaders,
+    Store, WaitingCalls, check_dead_server, check_outages, check_reads_at_old_leaders,
 };
 use tester::faults::Faults;
 
@@ -90,8 +89,6 @@ fn waiting_calls_X() {
         let history = std::mem::take(&mut *history.lock());
         check_history(ctx, &cluster, history);
         scene.check_own_calls(&Arc::new(make_clerk(&cluster)), &[Store::create]);
-        // Only the linearizability check after the run gets this hint. A wrong balance fails above.
-        ctx.hint(WRONG_REPLY_HINT);
     });
 }
 

@@ -15,7 +15,7 @@ use shardctrler::N_SHARDS;
 use shardtxn::Values;
 use tester::{Amount, Helper, ensure_eq, fail};
 
-use crate::harness::{Call, Calls, Client, Harness, WRONG_VALUE_HINT, key, number};
+use crate::harness::{Call, Calls, Client, Harness, key, number};
 
 /// The balance of each account in the beginning.
 const BALANCE: u64 = 100;
@@ -70,11 +70,7 @@ impl Bank {
         ensure_eq!(
             balances,
             expected,
-            WrongResult {
-                key: wrong[0],
-                writes: client.describe_writes(&wrong),
-                hint: WRONG_VALUE_HINT
-            },
+            WrongResult { key: wrong[0], writes: client.describe_writes(&wrong) },
             "the final balances differ from those that the replies to all transfers imply"
         );
     }

@@ -58,7 +58,6 @@ use tester::{Amount, Cluster, Columns, Context, Helper, Net, ensure, wait_for};
 pub(crate) use calls::{Call, Calls, Client, TxnCalls, functions, number};
 use nodes::CtrlerNode;
 pub(crate) use nodes::reference;
-pub(crate) use writes::WRONG_VALUE_HINT;
 
 /// How long the groups may take for each configuration that they are behind (rule 8).
 const TIME_PER_CONFIG: Duration = Duration::from_secs(1);
@@ -241,7 +240,7 @@ impl Harness {
         while !reader.is_finished() {
             ensure!(
                 Instant::now() < deadline,
-                NoProgress { hint: "a lock that is never released keeps its shard (rule 5)" },
+                NoProgress,
                 "rule 8: group {} had {time:?} after its leave to hand over its shards, and then \
                  the test shut it down. A read of all shards has since waited {CALL_TIMEOUT:?}",
                 gid(g)

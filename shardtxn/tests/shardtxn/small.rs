@@ -86,7 +86,6 @@ fn small_timeouts_X() {
         };
         scene.faults.set([fault.against(own)]);
         sleep(FAULT_DURATION);
-        ctx.hint("a log can have two decisions for one attempt, and only the first may count");
         scene.check_swapped();
     });
 }
@@ -124,7 +123,6 @@ fn small_last_leaves_X() {
         scene.leave_with_locks(&[0, 1]);
         scene.h.join(&[0, 1]);
         sleep(ms(1000));
-        ctx.hint("a shard that goes to gid 0 must stay until its last lock is gone (rule 8)");
         let Scene { h, faults, keys: [a, b], swapper } = scene;
         faults.calm();
         swapper.join();

@@ -31,7 +31,8 @@ pub mod workload;
 
 pub use client::Client;
 pub use dead_server::check_dead_server;
-pub use deposed_leader::{WRONG_REPLY_HINT, WaitingCalls};
+pub(crate) use deposed_leader::WRONG_REPLY_HINT;
+pub use deposed_leader::WaitingCalls;
 pub use harness::Harness;
 pub use history::{Calls, RecordedCall};
 pub use history_page::{CheckedPage, Frame};

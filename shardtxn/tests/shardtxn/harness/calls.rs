@@ -9,7 +9,7 @@ use shardtxn::{Clerk, Function, Functions, Values, Writes};
 use tester::clients::{CheckedPage, Frame};
 use tester::{ensure_eq, fail};
 
-use super::writes::{self, WRONG_VALUE_HINT};
+use super::writes;
 
 /// A client of the service. After `record_as`, the test's history has the
 /// client's calls, and must be linearizable.
@@ -113,12 +113,7 @@ pub(crate) trait Calls {
         let wrong = Vec::from_iter(wrong.map(|(&(key, _), _)| key));
         if let Some(key) = wrong.first() {
             let writes = self.describe_writes(&wrong);
-            ensure_eq!(
-                found,
-                expected,
-                WrongResult { key, writes, hint: WRONG_VALUE_HINT },
-                "the result of multi_get"
-            );
+            ensure_eq!(found, expected, WrongResult { key, writes }, "the result of multi_get");
         }
     }
 

@@ -11,10 +11,6 @@ const MAX_SHOWN_WRITES: usize = 5;
 /// For how many of them it also shows the requests.
 const MAX_DETAILED_WRITES: usize = 2;
 
-/// The hint for keys whose values differ from those that all their writes imply.
-pub(crate) const WRONG_VALUE_HINT: &str =
-    "a call may have taken effect twice (rule 7), or not in all its groups (rule 1)";
-
 /// A call that may change keys.
 #[derive(Clone)]
 struct Write {

@@ -181,7 +181,7 @@ pub(crate) fn check_value(client: &impl Store, key: &str, expected: &str) {
     check_value_with_hint(client, key, expected, || None);
 }
 
-/// Like [`check_value`], with a possible cause of a wrong value. Calls `hint` after the read.
+/// Like [`check_value`], with a possible cause of a missing write. Calls `hint` after the read.
 #[track_caller]
 pub(crate) fn check_value_with_hint(
     client: &impl Store,
@@ -195,7 +195,8 @@ pub(crate) fn check_value_with_hint(
         return;
     }
     let mut finding = finding!(WrongResult { key, expected, found: value });
-    finding.hints.extend(hint().map(str::to_owned));
+    // A value that has the write, perhaps twice, has a different cause.
+    finding.hints.extend(hint().filter(|_| !value.contains(expected)).map(str::to_owned));
     let message = if found.is_some() {
         format!("{}: expected {expected:?}, received {value:?}", client.describe_fetch(key))
     } else {
