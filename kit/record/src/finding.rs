@@ -183,8 +183,8 @@ pub struct Finding {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct SuspectWrite {
-    /// The time of the call, as in [`Operation::call`].
-    pub call: i64,
+    /// The time of the call, as in [`Operation::call`]. `None` if the check knows only the value.
+    pub call: Option<i64>,
     /// The value, or the beginning of a long one.
     pub value: String,
     /// How it relates to the result.
@@ -193,8 +193,9 @@ pub struct SuspectWrite {
 
 impl SuspectWrite {
     /// Names a write.
-    pub fn new(call: i64, value: &str, role: WriteRole) -> Self {
-        SuspectWrite { call, value: printing::prefix(value, HEAD_TAIL_CHARS).to_owned(), role }
+    pub fn new(call: impl Into<Option<i64>>, value: &str, role: WriteRole) -> Self {
+        let value = printing::prefix(value, HEAD_TAIL_CHARS).to_owned();
+        SuspectWrite { call: call.into(), value, role }
     }
 }
 
@@ -295,6 +296,11 @@ impl Finding {
         let new =
             |(call, text): &(i64, String)| SuspectWrite::new(*call, text, WriteRole::Involved);
         Finding { writes: writes.iter().map(new).collect(), ..self }
+    }
+
+    /// Returns the number of the configuration, if the check has found a shard with a wrong owner.
+    pub fn wrong_configuration(&self) -> Option<u64> {
+        self.index.filter(|_| self.kind == FailureKind::WrongResult && self.shard.is_some())
     }
 
     /// Adds the right value.

@@ -1,7 +1,7 @@
 //! Tests key histories on a service whose message names the framework does not know.
 
 use record::step::{Fault, Site, Step, What};
-use record::{FailureKind, Finding};
+use record::{FailureKind, Finding, SuspectWrite, WriteRole};
 use serde_json::{Value, json};
 use story::{Length, Steps, TraceSummary};
 
@@ -68,6 +68,11 @@ impl TraceBuilder {
         for text in texts {
             assert!(all.contains(text), "{text} is missing in {lines:#?}");
         }
+    }
+
+    fn marked_step(self, finding: &Finding) -> Option<String> {
+        let steps = TraceSummary::new(self.steps, finding).story.steps;
+        Some(steps.into_iter().find(|step| step.is_marked)?.text)
     }
 
     /// The key `k` is in shard 7. The client first asks S1, which rejects the request.
@@ -354,6 +359,19 @@ fn a_wrong_shard_assignment_shows_its_request() {
 }
 
 #[test]
+fn a_wrong_shard_assignment_shows_none_of_several_concurrent_requests() {
+    let mut run = TraceBuilder::new();
+    run.state(0, 9, "num=1");
+    for gid in 1..3 {
+        run.thread = gid;
+        run.begin_operation("", "a change");
+        run.call(None, 0, &format!(r#"Db.Leave {{"gid":{gid}}}"#), "true");
+    }
+    run.state(0, 9, "num=2");
+    run.assert_shows(&Finding::new(FailureKind::WrongResult).index(&2).shard(&0), &["1 of"]);
+}
+
+#[test]
 fn a_change_long_after_a_reply_is_not_its_arrival() {
     for (millis, text) in [(1, "S0 gets S2's reply to Ask"), (36, "S0, 36 ms after S2's reply")] {
         let mut run = TraceBuilder::new();
@@ -480,6 +498,54 @@ fn a_history_has_both_copies_of_a_write_and_the_calls_of_the_wrong_handler() {
     let (handler, text) = (run.t - 7_000_000, "Db.Relay 2");
     run.add(Some(0), json!({"kind": "call", "of": handler, "message": 1, "text": text}));
     let texts = [r#""" → "x""#, r#""xa" → "xax""#, "Relay 2"];
+    run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &texts);
+}
+
+#[test]
+fn a_duplicate_element_marks_its_second_execution_if_that_is_known() {
+    for (last, expected) in [("xax", Some(r#""xa" → "xax""#)), ("xabx", None)] {
+        let mut run = TraceBuilder::new();
+        run.operation(0, "x", "");
+        for (n, value) in (100..).zip(["", "x", "xa", last]) {
+            run.state(0, n, &format!(r#"rows={{"k": "{value}"}}"#));
+        }
+        run.operation(0, "", last);
+        let mut finding = Finding::new(FailureKind::WrongResult);
+        finding.writes.push(SuspectWrite::new(None, "x", WriteRole::Repeated));
+        let summary = TraceSummary::new(run.steps, &finding);
+        let marked = summary.story.steps.iter().find(|step| step.is_marked);
+        assert_eq!(marked.and_then(|step| step.text.split("] ").last()), expected);
+        assert_eq!(summary.story.search, Some((r#""x""#.to_owned(), None)));
+    }
+}
+
+#[test]
+fn a_lost_key_marks_the_install_without_it_but_no_placeholder() {
+    for (num, is_marked) in [(1, true), (2, false)] {
+        let mut run = TraceBuilder::new();
+        run.state(0, 100, "shards={7: {}}");
+        run.state(2, 101, "num=1 shards={}");
+        run.operation(0, "precious", "");
+        run.state(0, 102, r#"shards={7: {"k": "precious"}}"#);
+        run.call(Some(2), 0, r#"Db.Pull {"shard":7}"#, r#"{"rows":{"k":"precious"}}"#);
+        run.state(2, 103, &format!("num={num} shards={{7: {{}}}}"));
+        run.operation(2, "", "");
+        let marked = run.marked_step(&Finding::new(FailureKind::WrongHistory).key("k"));
+        assert_eq!(marked.map(|it| it.contains("S2: shards[7] = {}")), is_marked.then_some(true));
+    }
+}
+
+#[test]
+fn each_change_has_its_source_line() {
+    let mut run = TraceBuilder::new();
+    run.operation(0, "x", "");
+    for (thread, text) in (100..).zip([r#"k={"k": ""}"#, r#"k={"k": "x"}"#, r#"k={"k": "y"}"#]) {
+        let site = Some(Site { file: "src/a.rs", line: 7 });
+        let what = What::State { peer: 0, text, is_mixed: false };
+        run.steps.take(&Step { t: run.t, thread, name: "", server: Some(0), site, what });
+    }
+    run.operation(0, "", "y");
+    let texts = [r#""" → "x" (a.rs:7)"#, r#""x" → "y" (a.rs:7)"#];
     run.assert_shows(&Finding::new(FailureKind::WrongHistory).key("k"), &texts);
 }
 

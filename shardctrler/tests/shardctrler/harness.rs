@@ -217,7 +217,7 @@ pub(crate) fn blame(clerk: &Clerk, since: u64, last: &Config, symptom: &str) -> 
     // Limit the number of queries, because `last.num` may be wrong and huge.
     let nums = since.max(last.num.saturating_sub(100))..last.num;
     let list = Vec::from_iter(nums.map(|num| clerk.query(Some(num))).chain([last.clone()]));
-    check_changes(&list, &format!("{symptom}\n"));
+    check_changes(&list, Some(symptom), &Vec::new());
     let owners = last.shards;
     fail!(WrongResult { index: last.num, found: owners }, "{symptom}\nowners {owners:?}")
 }

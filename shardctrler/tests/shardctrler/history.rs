@@ -5,7 +5,7 @@ use shardctrler::Config;
 use tester::{CheckResult, Context, Finding, ensure_eq, fail};
 
 use crate::harness::{Clerk, Controllers, make_clerk};
-use crate::model::{Call, Controller, check_changes_with};
+use crate::model::{Call, Controller, check_changes};
 
 /// The calls of some clients, with what the queries returned.
 pub(crate) type History = Vec<Operation<Call, Option<Config>>>;
@@ -99,7 +99,7 @@ fn check_list(list: &[Config], history: &History) {
             );
         }
     }
-    check_changes_with(list, "", history);
+    check_changes(list, None, history);
 }
 
 /// Checks a history.

@@ -125,25 +125,23 @@ pub(crate) fn check_change(before: &Config, after: &Config) -> Result<(), String
     }
 }
 
-/// Fails the test at the first configuration that breaks a rule. The message begins with `symptom`.
+/// Fails the test at the first configuration that breaks a rule. `symptom` is what the test has
+/// noticed in the last one. To name the request, `list` must begin with configuration 0.
 #[track_caller]
-pub(crate) fn check_changes(list: &[Config], symptom: &str) {
-    check_changes_with(list, symptom, &History::new());
-}
-
-/// Like [`check_changes`], but also names the request. `list` begins with configuration 0.
-#[track_caller]
-pub(crate) fn check_changes_with(list: &[Config], symptom: &str, history: &History) {
+pub(crate) fn check_changes(list: &[Config], symptom: Option<&str>, history: &History) {
     for (i, (before, after)) in list.iter().zip(&list[1..]).enumerate() {
-        if let Err(rule) = check_change(before, after) {
-            let moved = (0..N_SHARDS).find(|&it| before.shards[it] != after.shards[it]);
-            tester::fail!(
-                WrongResult { index: after.num, shard: moved.unwrap_or(0), found: after.shards },
-                "{symptom}configuration {} breaks {}",
-                after.num,
-                comparison(before, after, rule, request_of(history, list.len(), i + 1))
-            );
+        let Err(rule) = check_change(before, after) else { continue };
+        let mut text = comparison(before, after, rule, request_of(history, list.len(), i + 1));
+        if let Some((symptom, last)) = symptom.zip(list.last()) {
+            let line = format!("\nthe test's check of configuration {}: {symptom}\n", last.num);
+            text = text.replacen('\n', &line, 1);
         }
+        let moved = (0..N_SHARDS).find(|&it| before.shards[it] != after.shards[it]);
+        tester::fail!(
+            WrongResult { index: after.num, shard: moved.unwrap_or(0), found: after.shards },
+            "configuration {} breaks {text}",
+            after.num
+        );
     }
 }
 

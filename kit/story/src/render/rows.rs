@@ -17,7 +17,7 @@ const KEY_HEAD_TAIL_CHARS: usize = 25;
 pub struct Block {
     /// The rows, which are already wrapped.
     pub rows: Vec<String>,
-    /// Whether this is the step that breaks a rule or panics.
+    /// Whether this is the step at which the run went wrong.
     pub is_marked: bool,
 }
 

@@ -30,7 +30,7 @@ pub(crate) struct Named {
     pub(crate) breach: Option<BreachStep>,
     /// Whether the rule is that replicas agree.
     pub(crate) is_divergence: bool,
-    /// The step that breaks a rule or panics.
+    /// The step that breaks a rule, panics, repeats an append or loses a key.
     pub(crate) marked: Option<usize>,
 }
 
@@ -67,8 +67,9 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
         named.add_term(run, finding, term);
     }
     if let Some(key) = &finding.key {
-        for write in finding.writes.iter().filter(|it| it.role == WriteRole::Involved) {
-            named.add_requests(run, write.call as u64, key);
+        let involved = finding.writes.iter().filter(|it| it.role == WriteRole::Involved);
+        for call in involved.filter_map(|write| write.call) {
+            named.add_requests(run, call as u64, key);
         }
     }
     named.is_complete &= !named.steps.is_empty();

@@ -99,6 +99,11 @@ pub(crate) fn is_shard_item(path: &str, shard: u64) -> bool {
     path.contains(&format!("shards[{shard}]"))
 }
 
+/// Returns whether the path of a change is the item of a shard itself.
+pub(crate) fn is_whole_shard(path: &str, shard: u64) -> bool {
+    path.ends_with(&format!("shards[{shard}]"))
+}
+
 /// Returns whether the path of a change leads into the item with this number, as `slots[4].promised` does.
 pub(crate) fn is_in_item(path: &str, index: u64) -> bool {
     path.contains(&format!("[{index}]"))

@@ -112,7 +112,7 @@ fn write_message(text: &mut Layout, failed: &FailedRun, reference: &str) {
     text.line(Style::Failure, &format!("--- FAIL: {}, seed {seed:#x}", failed.run.test.path));
     text.push_indented(Style::Plain, &diagnosis::headline_with_caveat(failed));
     text.push_indented(Style::Plain, reference);
-    text.command(&failed.replay_command());
+    text.command(&failed.short_command());
     if let Some(command) = failed.web_command() {
         text.command(&command);
     }
@@ -164,7 +164,9 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
     let FailedRun { run, finding, details, explanation, .. } = failed;
     let wants_details = run.options.config.backtrace;
     text.line(Style::Failure, &heading(failed, text.width()));
-    for (number, line) in verdict(failed).iter().enumerate() {
+    let mut verdict = verdict(failed);
+    let table = if ends_with_table(failed) { verdict.split_off(1) } else { Vec::new() };
+    for (number, line) in verdict.iter().enumerate() {
         text.push_indented(if number == 0 { Style::Strong } else { Style::Plain }, line);
     }
     text.push_indented(Style::Plain, &details.injected_faults.join("\n"));
@@ -190,6 +192,7 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
         }
     }
     text.push_indented(Style::Plain, &failed.description_lines());
+    text.push_indented(Style::Plain, &table.join("\n"));
     for hint in hints::select(failed, lints, screen) {
         text.push_indented(Style::Plain, &hint);
     }
@@ -204,6 +207,15 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
         screen.write_once(text, Style::Plain, &line);
     }
     footer::write(text, failed, screen);
+}
+
+/// Returns whether the verdict's further lines follow the steps. The owners of the shards say more
+/// about a wrong configuration than any step, so they must stay on the screen.
+fn ends_with_table(failed: &FailedRun) -> bool {
+    failed.finding.wrong_configuration().is_some()
+        && !failed.failure.message.is_empty()
+        && failed.violation_lines().is_empty()
+        && RunOptions::query().is_none()
 }
 
 /// Writes the trace summary, and returns whether there is one.

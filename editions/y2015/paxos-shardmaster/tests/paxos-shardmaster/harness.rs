@@ -128,9 +128,10 @@ pub(crate) fn check(clerk: &Clerk, groups: impl IntoIterator<Item = u64>) -> Con
                 config.num
             );
         }
+        let shard = config.shards.iter().position(|owner| owned(owner) == *max).unwrap_or(0);
         ensure!(
             *max <= min + 1,
-            WrongResult { index: config.num, expected: min + 1, found: max },
+            WrongResult { index: config.num, shard, expected: min + 1, found: max },
             "in configuration {}, one group has {max} shards and another has {min}, but they may \
              differ by at most one (rule 2)\nowners {:?}",
             config.num,

@@ -51,7 +51,8 @@ fn moved(before: &Config, next: &Config) -> Vec<usize> {
 /// Checks the number of shards that a join or a leave has moved. Too few leave the shares uneven.
 #[track_caller]
 fn check_moves(before: &Config, next: &Config) {
-    let moves = moved(before, next).len();
+    let moved = moved(before, next);
+    let (shard, moves) = (moved.first().unwrap_or(&0), moved.len());
     let fewest = fewest_moves(before, next);
     let (rule, demand) = if next.groups.is_empty() {
         (9, "without a group all must have gid 0".to_owned())
@@ -60,7 +61,7 @@ fn check_moves(before: &Config, next: &Config) {
     };
     ensure!(
         moves == fewest,
-        WrongResult { index: next.num, expected: fewest, found: moves },
+        WrongResult { index: next.num, shard, expected: fewest, found: moves },
         "configuration {} breaks rule {rule}: it moves {moves} of the shards, and {demand}\n\
          before {before:?}\nafter  {next:?}",
         next.num

@@ -118,10 +118,9 @@ impl Transfers {
                 continue;
             }
             let write = write.filter(|_| written.is_some_and(|written| written < call));
-            let is_truncated = |text: &str| text.ends_with("...") || text.contains(printing::GAP);
             let lacks = |it: &str| {
                 let is_absent =
-                    payloads(step).all(|text| !is_truncated(text) && !text.contains(it));
+                    payloads(step).all(|text| !payload::is_truncated(text) && !text.contains(it));
                 step.reply.is_some() && survives_encoding(it) && is_absent
             };
             let expected = write.filter(|&(_, overwritten)| call < overwritten);

@@ -30,6 +30,7 @@ impl KeyTracker<'_> {
         if self.transfers.has_loss {
             named.steps.extend(self.transfers.steps.iter().take(TRANSFERS_AROUND_LOSS));
             named.steps.extend(self.transfers.before_first_gap);
+            named.steps.extend(self.failed_transfer_before(self.transfers.steps[0]));
         }
         for &step in ranked.iter().chain(&named.steps) {
             for ServerChange { change, .. } in &run[step].changes {

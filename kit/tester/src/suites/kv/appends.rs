@@ -2,7 +2,9 @@
 
 use std::fmt::Write;
 
-use crate::ensure;
+use record::{SuspectWrite, WriteRole};
+
+use crate::{finding, raise};
 
 /// Returns the `j`-th element that client `client` appends: `x <client> <j> y`.
 pub(super) fn element(client: usize, j: usize) -> String {
@@ -34,30 +36,35 @@ fn find_elements(client: usize, value: &str) -> impl Iterator<Item = (usize, usi
 pub fn check_clnt_appends(client: usize, value: &str, count: usize) {
     let mut positions: Vec<Option<usize>> = vec![None; count];
     for (position, j) in find_elements(client, value).filter(|&(_, j)| j < count) {
-        let earlier = positions[j].replace(position);
-        ensure!(
-            earlier.is_none(),
-            WrongResult { client, expected: element(client, j), found: value },
-            "duplicate element {:?} of client {client} in append result:\n{value}",
-            element(client, j)
-        );
+        if positions[j].replace(position).is_some() {
+            fail_at_element(WriteRole::Repeated, client, j, value);
+        }
     }
     let mut last = None;
     for (j, position) in positions.into_iter().enumerate() {
-        ensure!(
-            position.is_some(),
-            WrongResult { client, expected: element(client, j), found: value },
-            "missing element {:?} of client {client} in append result:\n{value}",
-            element(client, j)
-        );
-        ensure!(
-            position > last,
-            WrongResult { client, expected: element(client, j), found: value },
-            "wrong order for element {:?} of client {client} in append result:\n{value}",
-            element(client, j)
-        );
+        if position.is_none() {
+            fail_at_element(WriteRole::Missing, client, j, value);
+        } else if position <= last {
+            fail_at_element(WriteRole::Involved, client, j, value);
+        }
         last = position;
     }
+}
+
+/// Fails the test, and names the write of the element, so that the report follows it.
+#[track_caller]
+fn fail_at_element(role: WriteRole, client: usize, j: usize, value: &str) -> ! {
+    let element = element(client, j);
+    // The tester groups failures by the line of their finding, so each mistake has its own.
+    let (mistake, finding) = match role {
+        WriteRole::Repeated => ("duplicate", finding!(WrongResult)),
+        WriteRole::Missing => ("missing", finding!(WrongResult)),
+        _ => ("wrong order for", finding!(WrongResult)),
+    };
+    let mut finding = finding.client(&client).expected(&element).found(&value);
+    finding.writes.push(SuspectWrite::new(None, &element, role));
+    let subject = format!("element {element:?} of client {client}");
+    raise(finding, format!("{mistake} {subject} in append result:\n{value}"))
 }
 
 /// Runs [`check_clnt_appends`] for each client `i`, with `counts[i]` elements.
