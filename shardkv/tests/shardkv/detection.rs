@@ -22,7 +22,7 @@ caught!(
     broken(Mistake::ServesWhatItGaveAway),
     SEEDS,
     "get(\"",
-    "but the value ends there" | "received \"\""
+    r#"expected "1aLVFdjroWZjgz-", received "1aLVFdjroW""#
 );
 caught!(
     serves_what_it_awaits,

@@ -410,6 +410,18 @@ mod tests {
     }
 
     #[test]
+    fn the_table_of_a_wrong_configuration_comes_last() {
+        let mut failed = FailedRun::example("uneven\nthe table", None);
+        failed.details.descriptions = vec!["the servers".to_owned()];
+        failed.finding = record::Finding::new(FailureKind::WrongResult).index(&15);
+        let text = full_text(&failed, &Screen::default());
+        assert!(text.contains("uneven\n    the table\n    the servers\nseed"), "{text}");
+        failed.finding = failed.finding.shard(&7);
+        let text = full_text(&failed, &Screen::default());
+        assert!(text.contains("uneven\n    the servers\n    the table\nseed"), "{text}");
+    }
+
+    #[test]
     fn text_has_failure_servers_log_and_replay_command() {
         let mut failed = FailedRun::example("no leader", Some("tests/some.rs:7:9"));
         failed.run.log = "000123 VOTE S1 votes\n".to_owned();
