@@ -61,7 +61,7 @@ fn fail_at_element(role: WriteRole, client: usize, j: usize, value: &str) -> ! {
         WriteRole::Missing => ("missing", finding!(WrongResult)),
         _ => ("wrong order for", finding!(WrongResult)),
     };
-    let mut finding = finding.client(&client).expected(&element).found(&value);
+    let mut finding = finding.client(&client).expected(&element).found(value);
     finding.writes.push(SuspectWrite::new(None, &element, role));
     let subject = format!("element {element:?} of client {client}");
     raise(finding, format!("{mistake} {subject} in append result:\n{value}"))
