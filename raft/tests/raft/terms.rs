@@ -188,6 +188,11 @@ fn check_restart(play: &Play, entered: u64) {
     play.restart(SENDER);
     let restored = term(play, SENDER);
     if restored < entered {
+        let ctx = play.stage().context();
+        if let Some(save) = ctx.state().checks().last_save(SENDER) {
+            ctx.explain(format!("S{SENDER}'s last save is at {save}"));
+            ctx.report().explain_in_replay();
+        }
         let what = format!("S{SENDER} restarts in an earlier term than it had reached");
         let found = format!("term {restored} after a restart");
         let finding = tester::finding!(WrongResult { servers: [SENDER], compared: "term" });
