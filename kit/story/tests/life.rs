@@ -536,6 +536,25 @@ fn a_lost_key_marks_the_install_without_it_but_no_placeholder() {
 }
 
 #[test]
+fn a_lost_term_marks_the_last_save_before_the_restart() {
+    let mut run = TraceBuilder::new();
+    run.state(0, 100, "term=1 votes=0");
+    for (thread, text) in [(101, "term=3 votes=0"), (102, "term=3 votes=1")] {
+        run.add(Some(0), json!({"kind": "persist", "of": thread}));
+        run.state(0, thread, text);
+    }
+    run.t += 1_000_000;
+    let [crash, boot] = [Fault::Crash { peer: 0 }, Fault::Boot { peer: 0 }].map(What::Fault);
+    let state = What::State { peer: 0, text: "term=1 votes=1", is_mixed: false };
+    for what in [crash, boot, What::Started { peer: 0 }, state] {
+        run.steps.take(&Step { t: run.t, thread: 0, name: "", server: None, site: None, what });
+    }
+    let finding = Finding::new(FailureKind::WrongResult).servers([0]).compared("term");
+    let marked = run.marked_step(&finding).unwrap();
+    assert!(marked.contains("votes 0 → 1"), "{marked}");
+}
+
+#[test]
 fn each_change_has_its_source_line() {
     let mut run = TraceBuilder::new();
     run.operation(0, "x", "");

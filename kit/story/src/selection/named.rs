@@ -30,7 +30,7 @@ pub(crate) struct Named {
     pub(crate) breach: Option<BreachStep>,
     /// Whether the rule is that replicas agree.
     pub(crate) is_divergence: bool,
-    /// The step that breaks a rule, panics, repeats an append or loses a key.
+    /// The step at which the run went wrong, if that is known.
     pub(crate) marked: Option<usize>,
 }
 
@@ -60,6 +60,10 @@ pub(crate) fn find(run: &Run, finding: &Finding) -> Named {
     } else if let Some(field) = &finding.compared {
         for &id in finding.servers.iter().take(evidence::MAX_COMPARED_SERVERS) {
             named.add_last_change(run, id, usize::MAX, &|it| heuristics::is_change_of(field, it));
+        }
+        // A restart may lose the other fields that checks compare, such as the applied index.
+        if field == "term" {
+            named.add_last_save(run, field);
         }
     } else if let Some(index) = finding.index {
         named.add_index(run, finding, index);
@@ -104,6 +108,24 @@ impl Named {
             self.steps.push(step);
             self.paths
                 .extend(run[step].changes_of(id).filter(|it| is(it)).map(|it| it.path.clone()));
+        }
+    }
+
+    /// If the only step so far is a restart that loses the compared field, marks the last save
+    /// before it, or the step that wrote the field if no save follows that one.
+    fn add_last_save(&mut self, run: &Run, field: &str) {
+        let [restart] = self.steps[..] else { return };
+        let mut changes = run[restart].changes.iter();
+        let loss =
+            changes.find(|it| it.change.is_loss() && heuristics::is_change_of(field, &it.change));
+        if let Some(writer) = loss.and_then(|it| it.previous_writer)
+            && run[restart].kind == Kind::Restart
+        {
+            let wrong = run[restart].causes.iter().copied().fold(writer, usize::max);
+            self.steps.extend([wrong, writer]);
+            self.marked = Some(wrong);
+            self.is_complete = true;
+            self.hides_states = true;
         }
     }
 
