@@ -20,8 +20,10 @@ use crate::walk::random_walk;
 enum Mistake {
     /// A server answers queries from its own state, which may be stale.
     ReadsItsOwn,
-    /// The controller executes a request every time that the request arrives.
-    Repeats,
+    /// The controller executes a move every time that the request arrives.
+    RepeatsMoves,
+    /// The same for a join.
+    RepeatsJoins,
     /// Every configuration assigns all shards anew.
     Reshuffles,
 }
@@ -31,7 +33,7 @@ enum Mistake {
 struct Broken {
     mistake: Mistake,
     server: Arc<ShardCtrler>,
-    /// The number of the latest request, for [`Mistake::Repeats`].
+    /// The number of the latest request that has got a new id.
     latest: Mutex<u64>,
 }
 
@@ -72,9 +74,9 @@ impl Node for BrokenNode {
 
 impl Broken {
     /// Returns the id that the request has when the wrapper passes it to the
-    /// real server. For [`Mistake::Repeats`], the id is always new.
-    fn forwarded_id(&self, request: RequestId) -> RequestId {
-        if self.mistake != Mistake::Repeats {
+    /// real server. With the mistake `repeats`, the id is always new.
+    fn forwarded_id(&self, request: RequestId, repeats: Mistake) -> RequestId {
+        if self.mistake != repeats {
             return request;
         }
         let mut latest = self.latest.lock();
@@ -93,15 +95,17 @@ impl Broken {
 
 impl ShardCtrlerService for Broken {
     fn join(&self, args: JoinArgs) -> Result<(), KvError> {
-        self.server.join(JoinArgs { request: self.forwarded_id(args.request), ..args })
+        let request = self.forwarded_id(args.request, Mistake::RepeatsJoins);
+        self.server.join(JoinArgs { request, ..args })
     }
 
     fn leave(&self, args: LeaveArgs) -> Result<(), KvError> {
-        self.server.leave(LeaveArgs { request: self.forwarded_id(args.request), ..args })
+        self.server.leave(args)
     }
 
     fn move_shard(&self, args: MoveArgs) -> Result<(), KvError> {
-        self.server.move_shard(MoveArgs { request: self.forwarded_id(args.request), ..args })
+        let request = self.forwarded_id(args.request, Mistake::RepeatsMoves);
+        self.server.move_shard(MoveArgs { request, ..args })
     }
 
     fn query(&self, args: QueryArgs) -> Result<Config, KvError> {
@@ -128,13 +132,21 @@ caught!(
     SEEDS,
     "historical config differs"
 );
-// The controller rejects a repeated join or leave. A repeated move only adds a configuration.
+// The controller rejects a repeated join. A repeated move only adds a configuration.
 caught!(
-    repeats,
+    repeats_joins,
     random_walk,
-    broken(Mistake::Repeats),
+    broken(Mistake::RepeatsJoins),
     SEEDS,
-    "is not linearizable" | "is valid, but was refused",
+    "is valid, but was refused",
+    "executed twice"
+);
+caught!(
+    repeats_moves,
+    random_walk,
+    broken(Mistake::RepeatsMoves),
+    SEEDS,
+    "is not linearizable",
     "executed twice"
 );
 caught!(reshuffles, minimal_again, broken(Mistake::Reshuffles), SEEDS, "moved between old groups");

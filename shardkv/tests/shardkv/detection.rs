@@ -92,13 +92,6 @@ caught!(
     "history is not linearizable"
 );
 caught!(
-    walk_catches_forgets_sessions,
-    random_walk,
-    broken(Mistake::ForgetsSessions),
-    SEEDS,
-    "history is not linearizable"
-);
-caught!(
     walk_catches_skips_a_config,
     random_walk,
     broken(Mistake::SkipsAConfig),
@@ -112,3 +105,13 @@ caught!(
     SEEDS,
     "the test took longer than"
 );
+
+/// From this seed on, the first write that a group repeats is an append. Only that shows in a value.
+#[test]
+fn walk_catches_forgets_sessions() {
+    let body = |ctx: &tester::Context| random_walk(ctx, broken(Mistake::ForgetsSessions));
+    let child = ChildTest::broken(SEEDS).env("LAB_SEED", "1");
+    let Some(output) = child.run(|| tester::test("Test: forgotten sessions", body)) else { return };
+    assert!(!output.passed());
+    output.assert_contains(&["history is not linearizable", "'s append of ", " times"]);
+}
