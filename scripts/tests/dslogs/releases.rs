@@ -95,6 +95,7 @@ fn a_finding_round_trips() {
         "3b2d0141/involved",
         "9c8ef891/field",
         "ac362291",
+        "repeated",
     ] {
         let stored = read(bundle, "finding.json");
         let finding: record::Finding = serde_json::from_str(&stored).unwrap();
