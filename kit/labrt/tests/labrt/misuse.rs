@@ -71,6 +71,16 @@ fn a_simulated_channel_panics_outside() {
 }
 
 #[test]
+fn a_view_that_asks_a_thread_is_told_not_to_wait() {
+    let run = simulate(0, || {
+        let (tx, _rx) = labrt::channel::unbounded();
+        labrt::sync::peek_at(labrt::time::peek(), || tx.send(1))
+    });
+    let message = run.result.unwrap().unwrap_err();
+    assert!(message.starts_with("it must not wait, so it cannot use a channel"), "{message}");
+}
+
+#[test]
 fn a_simulated_channel_panics_in_another_simulation() {
     const EXPECTED: &str = "a channel of one simulation was used in another";
     let (tx, rx) = channel_of_a_simulation();
