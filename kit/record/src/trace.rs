@@ -11,10 +11,10 @@
 //! the client ends from 0, in order of creation. `to` and `peer` are servers. `role` is `follower`,
 //! `candidate` or `leader`. `fault` names a kind of fault, such as `one-way cut`.
 //!
-//! Only failure reports use `access`, `call`, `caller`, `change`, `closed`, `detail`, `return`,
-//! `enter`, `final_view`, `leads`, `leave`, `failure`, `panic`, `rejected`, `rendezvous`, `shard`,
-//! `spawn`, `stopping` and `wrote`, so the file leaves them out. Where the steps end, each readable
-//! server has a `state`, even without a change.
+//! Only failure reports use `access`, `act_on`, `call`, `caller`, `change`, `closed`, `detail`,
+//! `return`, `enter`, `final_view`, `forward`, `leads`, `leave`, `failure`, `panic`, `rejected`,
+//! `rendezvous`, `shard`, `spawn`, `stopping` and `wrote`, so the file leaves them out. Where the
+//! steps end, each readable server has a `state`, even without a change.
 //!
 //! # Events of a solution
 //!

@@ -24,8 +24,9 @@ impl Sim {
     }
 
     /// Whether the run has a recorder.
+    #[inline]
     pub(crate) fn is_recorded(&self) -> bool {
-        self.scheduler.borrow().is_recorded()
+        self.has_recorder && self.scheduler.try_borrow().is_ok_and(|it| it.is_recorded())
     }
 
     /// Sends an event with a text to the recorder, without adding it to the trace.
@@ -74,6 +75,14 @@ impl Sim {
         let slot = scheduler.current();
         let server = scheduler.threads.find(slot).filter(|thread| !thread.unwinding)?.server?;
         Some((scheduler.watcher.clone()?, server))
+    }
+
+    /// Notes that the current thread is about to wait for new work.
+    pub(crate) fn before_wait(&self) {
+        self.end_atomic_update();
+        if self.is_recorded() {
+            crate::forwarding::on_wait(self);
+        }
     }
 
     /// Ends the current thread's [atomic update](crate::steps), if any.

@@ -88,10 +88,12 @@ fn is_summary_only(kind: &str) -> bool {
         || matches!(
             kind,
             "access"
+                | "act_on"
                 | "caller"
                 | "closed"
                 | "detail"
                 | "final_view"
+                | "forward"
                 | "enter"
                 | "leave"
                 | "rejected"
