@@ -35,6 +35,7 @@ impl Steps {
         let has_site = restart.is_none() && !is_mixed;
         let site: Arc<str> = if has_site { site_of(event).into() } else { Arc::default() };
         let step = restart.unwrap_or_else(|| self.step_for(event, peer, &changes, is_mixed));
+        let is_forwarded = self.thread(event).forwarder.is_some();
         let server = self.servers.get_mut(&peer).expect("the server has a state");
         server.last_change_step = Some(step);
         if server.saving_thread.take_if(|saving_thread| *saving_thread == event.thread).is_some() {
@@ -54,6 +55,13 @@ impl Steps {
                 self.all[step]
                     .context_steps
                     .extend(previous_writer.filter(|it| server.unsaved_steps.contains(it)));
+            }
+            // An event loop may publish several times for one message.
+            let mut earlier = self.all[step].changes.iter_mut().filter(|_| is_forwarded);
+            if let Some(it) = earlier.find(|it| it.server == peer && it.change.path == change.path)
+            {
+                it.change.new = change.new;
+                continue;
             }
             let site = Arc::clone(&site);
             self.all[step].changes.push(ServerChange {
@@ -131,7 +139,7 @@ impl Steps {
             if is_quick
                 && !is_late
                 && is_in_order
-                && !changes.iter().any(is_twice)
+                && (thread.forwarder.is_some() || !changes.iter().any(is_twice))
                 && !self.has_led_to_reply(step)
             {
                 return step;
