@@ -197,7 +197,8 @@ fn run_checked(
     let outcome = if test.needs_subprocess() {
         child_run::run_test(&test.name, options)
     } else {
-        let setup = RunSetup { lines: Arc::clone(lines), replay: None, on_stuck: Some(on_stuck) };
+        let setup =
+            RunSetup { lines: Arc::clone(lines), on_stuck: Some(on_stuck), ..RunSetup::default() };
         let first = run_once(test, options, setup);
         if options.check && is_virtual { determinism::check(test, first) } else { first }
     };

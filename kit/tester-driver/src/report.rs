@@ -1,6 +1,7 @@
 //! Formats the output of a run, and writes its result files.
 
 pub(crate) mod bundle;
+mod candidates;
 pub(crate) mod diagnosis;
 mod difference;
 pub(crate) mod failed_seeds;

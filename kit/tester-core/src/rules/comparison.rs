@@ -11,7 +11,7 @@ use labrt::time::Duration;
 use serde::{Deserialize, Serialize};
 pub use serde_json::Value as Json;
 
-use super::step::{Blame, Violation, location};
+use super::step::{Blame, Violation};
 use super::{Request, Rules, Servers, Step};
 use crate::run::handbook;
 
@@ -23,7 +23,8 @@ pub(super) type Compare<V> = Box<
     dyn FnMut(usize, Observation<'_, V>, &Servers<'_, V>) -> Result<(), Difference> + Send + Sync,
 >;
 
-/// What has happened on a server. Each `u32` is the number of a thread.
+/// What has happened on a server. Each `u32` is the number of a thread. The step for a
+/// [forwarded](labrt::forwarding) message has that of the thread that has forwarded it.
 #[derive(Debug)]
 pub enum Observation<'a, V> {
     /// A start, or a step that may have changed nothing. If it [follows a gap](Step::follows_gap),
@@ -47,6 +48,8 @@ pub struct Difference {
     pub server: usize,
     /// The time of the step.
     pub time: Duration,
+    /// Whether it shows that the view lags behind the server. No verdict on the views is safe then.
+    pub is_view_stale: bool,
     text: String,
     /// Further lines of the report.
     facts: Vec<String>,
@@ -65,9 +68,35 @@ pub enum Wanted {
     Function(String),
 }
 
-/// The wanted lines, and the source line at which their search begins. Only a report searches,
-/// because parsing the sources takes as long as a short run.
-pub type Candidates = (String, Wanted);
+/// Where a search for source lines begins.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SearchStart {
+    /// The line of a lock or a call.
+    pub line: String,
+    /// The message of the step under that lock, if it has come through a channel.
+    pub message: Option<ForwardedMessage>,
+}
+
+/// A request or a reply that an event loop has got through a channel.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ForwardedMessage {
+    /// Its type, as the compiler names it.
+    pub type_name: String,
+    /// The source line of the call.
+    pub call: String,
+    /// Whether it is the reply of that call.
+    pub is_reply: bool,
+}
+
+impl From<String> for SearchStart {
+    fn from(line: String) -> Self {
+        SearchStart { line, message: None }
+    }
+}
+
+/// The wanted lines, and where their search begins. Only a report searches, because parsing the
+/// sources takes as long as a short run.
+pub type Candidates = (SearchStart, Wanted);
 
 /// The result of a run's comparison.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -124,7 +153,12 @@ impl<V> Observation<'_, V> {
 impl Difference {
     /// Says what a server has done at a time. The text follows the server's name.
     pub fn new(server: usize, time: Duration, text: String) -> Self {
-        Difference { server, time, text, facts: Vec::new(), wanted: None }
+        Difference { server, time, is_view_stale: false, text, facts: Vec::new(), wanted: None }
+    }
+
+    /// Like [`new`](Self::new), for something that a server has done before its view has shown it.
+    pub fn stale_view(server: usize, time: Duration, text: String) -> Self {
+        Difference { is_view_stale: true, ..Self::new(server, time, text) }
     }
 
     /// Cites a rule such as `raft-2a:4`, if there is one.
@@ -154,10 +188,10 @@ impl Difference {
         self
     }
 
-    /// Adds candidates from the crate of the source line `near`. Writers must be reachable from it.
+    /// Adds candidates from the crate of `start`. Writers must be reachable from it.
     #[must_use]
-    pub fn with_candidates(self, near: Option<String>, wanted: Wanted) -> Self {
-        Difference { wanted: near.map(|near| Box::new((near, wanted))), ..self }
+    pub fn with_candidates(self, start: Option<impl Into<SearchStart>>, wanted: Wanted) -> Self {
+        Difference { wanted: start.map(|start| Box::new((start.into(), wanted))), ..self }
     }
 
     /// Returns the sentence, and then the further facts.
@@ -190,5 +224,5 @@ impl Compared {
 pub(super) fn candidates_of(broken: &Violation) -> Option<Candidates> {
     let field =
         broken.field.filter(|_| !matches!(broken.blame, Blame::RuleOnly | Blame::Unknown))?;
-    Some((location(broken.origin.lock_site?), Wanted::Writers(vec![field.to_owned()])))
+    Some((broken.origin.search_start()?, Wanted::Writers(vec![field.to_owned()])))
 }

@@ -107,10 +107,11 @@ fn replay_with_steps(test: &Test, first: Outcome) -> Outcome {
     let Some((again, mut consumers)) = replayed else {
         return with_nondeterminism_note(first);
     };
-    let had_violation = first.breach().is_some();
+    let noticed = first.breach().map_or(u64::MAX, |breach| breach.noticed);
     let merged = merge(first, again);
-    if !had_violation && merged.breach().is_some() {
-        // Only the replay compared the replicas. The summary must end where they diverge.
+    if merged.breach().is_some_and(|breach| breach.noticed < noticed) {
+        // Only the replay has compared the replicas, or has followed the messages of an event loop.
+        // The summary must end at the violation that it has found.
         return replay_with_steps(test, merged);
     }
     let matches = consumers.search.take().map_or_else(Vec::new, |search| {
@@ -224,7 +225,13 @@ fn replay_once(
     let recorder = StepConsumers::recorder(Arc::clone(&consumers));
     let replay = Replay { recorder, state_window, truncated_bytes };
     let on_stuck = first_run_reporter(first.clone());
-    let setup = RunSetup { replay: Some(replay), on_stuck: Some(on_stuck), ..RunSetup::default() };
+    let ends_at_rule = first.failed().is_some_and(|it| it.finding.kind == FailureKind::BrokenRule);
+    let setup = RunSetup {
+        replay: Some(replay),
+        on_stuck: Some(on_stuck),
+        counts_forwarded_replies: !ends_at_rule,
+        ..RunSetup::default()
+    };
     let again = run_once(test, &options, setup);
     let is_same = again.run().stats.hash == first.run().stats.hash;
     is_same.then(|| (again, consumers.with(std::mem::take)))

@@ -126,13 +126,18 @@ pub(crate) struct RunSetup {
     pub(crate) lines: Arc<TestLines>,
     pub(crate) replay: Option<Replay>,
     pub(crate) on_stuck: Option<StuckReporter>,
+    /// Whether the rules see the replies of event loops. No violation ends the run then.
+    pub(crate) counts_forwarded_replies: bool,
 }
 
 /// Runs a test once. In a replay, panics print nothing, because the tester reports the earlier run.
 pub(crate) fn run_once(test: &Test, options: &RunOptions, setup: RunSetup) -> Outcome {
-    let RunSetup { lines, replay, on_stuck } = setup;
+    let RunSetup { lines, replay, on_stuck, counts_forwarded_replies } = setup;
     let is_replay = replay.is_some();
     let context = new_context(&test.name, lines, is_replay);
+    if counts_forwarded_replies {
+        context.state().checks().count_forwarded_replies();
+    }
     let collector = Collector {
         test: test.clone(),
         options: options.clone(),

@@ -5,6 +5,7 @@ use std::path::Path;
 use labrt::{Backtrace, Failure};
 use record::{Diagnosis, FailureKind, Finding};
 
+use crate::report::difference;
 use crate::report::function_names::with_functions;
 use crate::report::order::{self, SortKey};
 use crate::report::outcome::FailedRun;
@@ -48,7 +49,10 @@ pub(crate) fn diagnose(failed: &FailedRun) -> Diagnosis {
 pub(super) fn suggests_search(failed: &FailedRun) -> bool {
     let is_safety =
         order::rank_and_label(failed.finding.kind).0 == 0 && !failed.finding.checks_timing;
-    is_safety && failed.run.traits.suggests_search && failed.run.test.is_lab_test()
+    is_safety
+        && !failed.is_due_to_stale_view()
+        && failed.run.traits.suggests_search
+        && failed.run.test.is_lab_test()
 }
 
 /// Returns the headline, and a warning if a wrong state view could also cause the failure.
@@ -89,7 +93,12 @@ pub(crate) fn places(failed: &FailedRun) -> Vec<String> {
         }
         // The line that reveals a difference is correct if the other replica has lost the field.
         (_, Some(breach)) if breach.diverged && breach.is_symptom => return Vec::new(),
-        (_, Some(breach)) => return Vec::from_iter(breach.place.clone()),
+        (_, Some(_)) if failed.stale_view().is_some() => return Vec::new(),
+        (_, Some(breach)) => {
+            return Vec::from_iter(
+                breach.place.as_ref().and_then(|it| difference::place(failed, it)),
+            );
+        }
         // A custom report's first sentence names its own line. A later panic may be a second bug.
         (FailureKind::Panic, _) if !details.facts.is_empty() => return Vec::new(),
         (FailureKind::Deadlock | FailureKind::OutlivesKill, _) => finding.places.clone(),

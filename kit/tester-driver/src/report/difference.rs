@@ -1,20 +1,13 @@
 //! Writes the first difference of a [comparison](tester_core::rules::comparison), and the source lines
 //! that may have caused a difference or a violation.
 
-use std::collections::BTreeMap;
-
 use record::FailureKind;
-use slips::Mentions;
 
+use crate::program::invocation::invocation;
+use crate::report::candidates::{self, Candidate, search};
 use crate::report::layout::{Layout, Style};
-use crate::report::outcome::FailedRun;
-use tester_core::rules::comparison::{Candidates, Compared, Difference, Wanted};
-use tester_core::run::locks::Shared;
-
-const MAX_CANDIDATES: usize = 3;
-
-/// The crates that have been read, by their folders.
-static MENTION_CACHE: Shared<BTreeMap<String, Mentions>> = Shared::new(BTreeMap::new());
+use crate::report::outcome::{FailedRun, STALE_VIEW_ADVICE};
+use tester_core::rules::comparison::{Compared, Difference};
 
 /// Returns the first difference, unless the verdict is about the same step.
 pub(super) fn shown(failed: &FailedRun) -> Option<&Difference> {
@@ -22,7 +15,7 @@ pub(super) fn shown(failed: &FailedRun) -> Option<&Difference> {
     let step = (first.server as u64, first.time.as_nanos() as u64);
     let is_reported =
         failed.finding.breach.as_ref().is_some_and(|it| (it.server, it.nanos) == step);
-    (!is_reported).then_some(first)
+    (!is_reported && failed.stale_view().is_none()).then_some(first)
 }
 
 pub(super) fn write(text: &mut Layout, failed: &FailedRun) {
@@ -31,23 +24,43 @@ pub(super) fn write(text: &mut Layout, failed: &FailedRun) {
     };
     let heading = format!("the first difference from {reference}, which may be harmless:");
     text.push_indented(Style::Strong, &heading);
-    for line in first.lines().into_iter().chain(search(first.candidates())) {
+    let mut lines = first.lines();
+    lines.extend(search(first.candidates()).iter().map(Candidate::text));
+    lines.extend(first.is_view_stale.then(|| format!("hint: {STALE_VIEW_ADVICE}")));
+    for line in lines {
         text.push_indented(Style::Plain, &format!("  {line}"));
     }
 }
 
 /// Writes the candidates for the step that has broken a rule, unless an earlier step has its own.
 pub(super) fn write_candidates(text: &mut Layout, failed: &FailedRun) {
-    let of_difference = search(failed.run.compared.first.as_ref().and_then(Difference::candidates));
-    let lines = if of_difference.is_empty() {
-        search(failed.run.violation.as_ref().and_then(|verdict| verdict.candidates.as_ref()))
-    } else if shown(failed).is_none() {
-        // The comparison has seen the message too, so it knows better which field is wrong.
-        of_difference
-    } else {
-        return;
-    };
-    text.push_indented(Style::Plain, &lines.join("\n"));
+    let has_earlier = shown(failed).is_some_and(|first| !search(first.candidates()).is_empty());
+    if !has_earlier && failed.stale_view().is_none() {
+        let lines = Vec::from_iter(of_violation(failed).iter().map(Candidate::text));
+        text.push_indented(Style::Plain, &lines.join("\n"));
+    }
+}
+
+/// Returns the line that stands for the step that has broken a rule under this lock. An event loop
+/// takes the same lock for all its steps, so its first candidate says more.
+pub(super) fn place(failed: &FailedRun, lock: &str) -> Option<String> {
+    let wanted = failed.run.violation.as_ref().and_then(|verdict| verdict.candidates.as_ref());
+    let is_forwarded = wanted.is_some_and(|(start, _)| start.message.is_some());
+    // Parsing the sources would slow down a tool that only counts failures.
+    if invocation().is_count_only || !is_forwarded && !candidates::only_publishes(lock) {
+        return Some(lock.to_owned());
+    }
+    of_violation(failed).into_iter().next().map(|candidate| candidate.line)
+}
+
+fn of_violation(failed: &FailedRun) -> Vec<Candidate> {
+    // The comparison has seen the message too, so it knows better which field is wrong.
+    let same_step = failed.run.compared.first.as_ref().filter(|_| shown(failed).is_none());
+    let found = search(same_step.and_then(Difference::candidates));
+    if !found.is_empty() {
+        return found;
+    }
+    search(failed.run.violation.as_ref().and_then(|verdict| verdict.candidates.as_ref()))
 }
 
 /// Says what a view would show, if the lab has a comparison and the servers have no view.
@@ -66,29 +79,12 @@ pub(super) fn missing_view_line(failed: &FailedRun) -> Option<String> {
 /// Returns a copy whose report has nothing from this module.
 pub(super) fn without_evidence(failed: &FailedRun) -> FailedRun {
     let mut copy = failed.clone();
-    copy.run.compared = Compared::default();
+    if failed.stale_view().is_none() {
+        copy.run.compared = Compared::default();
+    }
     if let Some(verdict) = &mut copy.run.violation {
         verdict.candidates = None;
         verdict.doubt = None;
     }
     copy
-}
-
-fn search(candidates: Option<&Candidates>) -> Vec<String> {
-    let Some((near, wanted)) = candidates else { return Vec::new() };
-    let Some((package, _)) = near.rsplit_once("/src/") else { return Vec::new() };
-    MENTION_CACHE.with(|cache| {
-        let mentions = cache.entry(package.to_owned()).or_insert_with(|| Mentions::read(package));
-        let (verb, found) = match wanted {
-            Wanted::Writers(fields) => (Some("writes"), mentions.writers(fields, near)),
-            Wanted::Fillers { field, fields } => (Some("fills"), mentions.fillers(field, fields)),
-            Wanted::Function(name) => (None, mentions.function(name)),
-        };
-        let mut lines = Vec::new();
-        for (line, name) in found.into_iter().take(MAX_CANDIDATES) {
-            let action = verb.map(|verb| format!(" {verb} `{name}`")).unwrap_or_default();
-            lines.push(format!("candidate: {line}{action}"));
-        }
-        lines
-    })
 }

@@ -323,8 +323,13 @@ fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String], screen: 
     text.line(Style::Failure, "causes of the failures, earliest part first:");
     for (number, group) in (1..).zip(groups) {
         let kind = group.first.finding.kind;
-        let is_timing = group.first.finding.checks_timing;
-        let class = if is_timing { "timing" } else { order::rank_and_label(kind).1 };
+        let class = if group.first.is_due_to_stale_view() {
+            "stale view"
+        } else if group.first.finding.checks_timing {
+            "timing"
+        } else {
+            order::rank_and_label(kind).1
+        };
         let test = group.first.run.test.short_name();
         text.line(
             Style::Strong,
@@ -336,7 +341,7 @@ fn write_causes(text: &mut Layout, groups: &[&Group], lints: &[String], screen: 
             text.command(&group.first.short_command());
         }
     }
-    if groups.iter().any(|it| it.is_optional(screen)) {
+    if groups.iter().any(|it| it.is_optional(screen) && !it.first.is_due_to_stale_view()) {
         text.line(
             Style::Advice,
             "`_X` tests do not count for MIT's points, but a class may count them, and a `safety` \

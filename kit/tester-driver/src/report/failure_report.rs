@@ -181,6 +181,12 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
     if let Some(line) = &run.printed.note {
         text.push_indented(Style::Advice, &format!("note: {line}"));
     }
+    // The steps would mark correct code, and the hints would look for a bug in it.
+    if failed.is_due_to_stale_view() && !wants_details {
+        text.push_indented(Style::Plain, VIEW_CAVEAT);
+        text.push_unwrapped(&run.log);
+        return footer::write(text, failed, screen);
+    }
     let has_steps = write_steps(text, failed);
     let shown_changes = explanation.summary.as_ref().and_then(|it| it.breach_changes.as_deref());
     write_view(text, failed, shown_changes);
@@ -258,10 +264,14 @@ fn heading(failed: &FailedRun, width: usize) -> String {
     let Some(line) = line else { return heading };
     let line = with_functions(&line, &[]);
     let with_path = format!("{heading} ({line})");
-    if with_path.chars().count() <= width {
+    let short = line.rsplit(['/', '\\']).next().unwrap_or(&line);
+    // The test's path names its own file. Any other name could be that of a student's file.
+    let module = short.split_once(".rs").map_or(short, |(module, _)| module);
+    let is_own_file = failed.run.test.path.split("::").any(|name| name == module);
+    if with_path.chars().count() <= width || !is_own_file {
         return with_path;
     }
-    format!("{heading} ({})", line.rsplit(['/', '\\']).next().unwrap_or(&line))
+    format!("{heading} ({short})")
 }
 
 /// Returns the location of a failure, if it is a check of the test.
@@ -394,6 +404,14 @@ mod tests {
         assert_eq!(line_of(&failed), line, "of another process");
         failed.finding.kind = FailureKind::NoProgress;
         assert_eq!(todo_task(&failed), None);
+    }
+
+    #[test]
+    fn a_narrow_heading_shortens_only_the_path_of_the_tests_own_file() {
+        let heading_for = |location| heading(&FailedRun::example("no", Some(location)), 40);
+        assert!(heading_for("raft/tests/raft/election.rs:7:9").ends_with(" (election.rs:7)"));
+        let harness = heading_for("raft/tests/raft/harness/node.rs:7:9");
+        assert!(harness.ends_with(" (raft/tests/raft/harness/node.rs:7)"), "{harness}");
     }
 
     #[test]

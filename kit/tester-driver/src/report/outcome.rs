@@ -17,12 +17,15 @@ use serde::{Deserialize, Serialize};
 use crate::program::invocation::invocation;
 use crate::program::test_name::TestName;
 use tester_core::cluster::description::shorten;
-use tester_core::rules::comparison::Compared;
+use tester_core::rules::comparison::{Compared, Difference};
 use tester_core::run::context::report_input::TestTraits;
 use tester_core::run::options::RunOptions;
 use tester_core::run::output::{Totals, Warning};
 use tester_core::run::printed::Printed;
 use tester_core::{CoverageMap, Trial, Verdict};
+
+pub(super) const STALE_VIEW_ADVICE: &str = "publish the view before you reply, send, save or \
+                                            apply: see book/src/debugging.md#views-in-an-event-loop";
 
 /// How a run has ended. A child process sends this to its parent, without the skipped fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -240,8 +243,24 @@ impl FailedRun {
 
     /// Returns the lines that begin the report: the first thing that went wrong.
     pub(crate) fn violation_lines(&self) -> Vec<String> {
-        let lines = self.run.violation.iter().flat_map(|verdict| &verdict.lines);
-        lines.chain(&self.details.facts).cloned().collect()
+        let mut lines = self.run.violation.iter().flat_map(|verdict| &verdict.lines);
+        let Some(stale_view) = self.stale_view() else {
+            return lines.chain(&self.details.facts).cloned().collect();
+        };
+        let cause = format!("your view lags: {}", stale_view.lines().join("; "));
+        let effect = lines.next().map(|line| format!("so this may not have happened: {line}"));
+        let lines = [cause, STALE_VIEW_ADVICE.to_owned()].into_iter().chain(effect);
+        lines.chain(self.details.facts.iter().cloned()).collect()
+    }
+
+    /// Returns the step that shows that a view lags, if the verdict relies on the views.
+    pub(super) fn stale_view(&self) -> Option<&Difference> {
+        self.run.compared.first.as_ref().filter(|it| it.is_view_stale && self.relies_on_view())
+    }
+
+    /// Returns whether nothing but a view that lags has failed the test.
+    pub(super) fn is_due_to_stale_view(&self) -> bool {
+        self.stale_view().is_some() && self.finding.kind == record::FailureKind::BrokenRule
     }
 
     /// Returns the states with shortened lists. They are kept whole for comparisons.

@@ -11,6 +11,7 @@ mod counter;
 mod crash_points;
 #[cfg(unix)]
 mod early_stop;
+mod event_loops;
 mod failure_grouping;
 mod faults;
 mod filters;

@@ -12,7 +12,7 @@ use crate::report::outcome::Outcome;
 use tester_core::run::options::RunOptions;
 
 /// Names the file that gets a line for each replay. Tabs separate its fields: the test with its
-/// seed, the number of observations, and the first difference, which may be empty.
+/// seed, the number of observations, and the first difference or violation, which may be empty.
 const FILE_VAR: &str = "TESTER_DIFFERENCES";
 
 /// The replays of longer runs would take most of the time.
@@ -35,7 +35,10 @@ pub(super) fn compare_if_asked(test: &Test, first: &Outcome) {
     let (again, _) = super::replay_once(&test, first, None, StepConsumers::default())
         .expect("the comparison does not change the run");
     let compared = &again.run().compared;
-    let difference = compared.first.as_ref().map(|it| it.lines().join("; ")).unwrap_or_default();
+    let mut lines = Vec::from_iter(compared.first.iter().flat_map(|it| it.lines()));
+    // The rules know more in a replay, so they may accuse what the first run has passed.
+    lines.extend(again.run().violation.iter().flat_map(|it| it.lines.clone()));
+    let difference = lines.join("; ");
     let name = format!("{}, seed {}", run.test.path, run.seed());
     let line = format!("{name}\t{}\t{difference}\n", compared.observations);
     let file = OpenOptions::new().create(true).append(true).open(path);

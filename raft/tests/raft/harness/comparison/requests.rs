@@ -6,7 +6,7 @@ use tester::rules::Request;
 use tester::rules::comparison::Difference;
 
 use super::message::{Field, Message, Rpc, method, value};
-use super::{Comparison, MAX_DELAY, Verdict};
+use super::{Comparison, MAX_DELAY, Verdict, stale_view};
 use crate::harness::view::View;
 
 /// The first field of a request that contradicts a view. The fields are checked in this order.
@@ -39,6 +39,7 @@ impl Comparison {
                 Some(_) => {}
             }
         }
+        stale_view::check_early_request(call)?;
         let (mismatch, view) = closest;
         let previous = value(&request.index).unwrap_or(0);
         let (field, fact) = match (mismatch, rpc) {
