@@ -49,6 +49,8 @@ pub struct Message {
 pub(crate) struct Messages {
     /// The message that the thread has got from the network.
     own: Option<Arc<Message>>,
+    /// Whether it has forwarded `own`.
+    has_forwarded: bool,
     /// The message that a different thread has forwarded to it.
     forwarded: Option<Arc<Message>>,
     /// Whether it has ever acted on such a message.
@@ -88,6 +90,7 @@ pub fn set_message(is_request: bool, content: Arc<dyn Any + Send + Sync>) {
     sim.with_messages(|messages| {
         if is_request || !messages.is_handler() {
             messages.own = Some(Arc::new(message));
+            messages.has_forwarded = false;
             messages.answer_time = None;
         }
     });
@@ -141,12 +144,12 @@ fn new_header(has_data: bool) -> Option<Box<Header>> {
     let sim = recorded_sim()?;
     let own = sim.with_messages(|messages| {
         messages.is_dirty = false;
-        match (has_data, messages.is_handler()) {
-            (false, _) => None,
-            (true, true) => messages.own.clone(),
-            // Only the first send after a reply is about that reply. A later one may be a tick.
-            (true, false) => messages.own.take(),
+        // Only the first send after a reply is about that reply. A later one may be a tick.
+        if !has_data || messages.has_forwarded && !messages.is_handler() {
+            return None;
         }
+        messages.has_forwarded = true;
+        messages.own.clone()
     })?;
     let mut header = Header { sent_at: time::peek(), message: None };
     if let Some(own) = own.filter(|own| !own.is_handled.load(Relaxed)) {

@@ -13,6 +13,7 @@ mod deadlocks;
 mod determinism;
 mod examples;
 mod fairness;
+mod forwarding;
 mod locks;
 mod memory;
 mod misuse;
