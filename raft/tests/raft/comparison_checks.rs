@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `S0 T1 v0` | a thread of S0 changes its view |
 //! | `S0>S1 Vote 1 0 0 = 1 true, T1 v0, T1 v0 L` | a call with its numbers and its reply; then the new views of S1 and S0, which may be empty |
+//! | `loop T1 v0` as the view of S1 | an event loop makes the step; with `late`, it answers before it publishes |
 //! | `S0 state`, `S0 start`, `S0 snapshot T1` | the test calls this method; the last one changes the view |
 //! | `S0 sleep` | 300 ms pass, and then S0 takes its lock |
 
@@ -14,6 +15,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use labrpc::{ClientEnd, Service};
+use labrt::channel::{self, Sender};
 use labrt::sync::Mutex;
 use labrt::thread;
 use serde::{Deserialize, Serialize};
@@ -60,10 +62,30 @@ impl Scripted {
         }
     }
 
+    fn change_in_loop(&self, view: String) {
+        let (events_tx, events) = channel::unbounded::<(String, Sender<()>)>();
+        let server = self.clone();
+        thread::spawn(move || {
+            let (view, answer) = events.recv().unwrap();
+            if !view.contains("late") {
+                server.change(&view);
+            }
+            answer.send(()).unwrap();
+            server.change(&view);
+        });
+        let (answer_tx, answer) = channel::bounded(1);
+        events_tx.send((view, answer_tx)).unwrap();
+        answer.recv().unwrap();
+    }
+
     fn handle(&self, _: Args) -> Reply {
         let results = self.results.lock().clone();
         assert!(results[0] != "panic", "the handler panics");
-        self.change(&results[1]);
+        if results[1].contains("loop") {
+            self.change_in_loop(results[1].clone());
+        } else {
+            self.change(&results[1]);
+        }
         let (term, success) = results[0].split_once(' ').unwrap();
         Reply { term: term.parse().unwrap(), success: success.parse().unwrap() }
     }
@@ -193,11 +215,15 @@ script!(a_winner_does_not_lead: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, T1 v0,; S0
 script!(a_leader_does_not_commit: LEADS, "S0 T1 v0 L [1]; S0>S1 Append 1 0 0 0 1 = 1 true, T1 v0 [1],; S0 sleep" => "s, S0 knows that a majority has entry 1");
 script!(state_contradicts_the_view: LEADS, "S1 state; S0 state" => "s, S0 answers `state` with (1, false), but its view has (1, true)");
 script!(start_contradicts_the_view: LEADS, "S1 start; S0 start" => "s, S0 answers `start` with None, although it leads");
+script!(a_loop_stores_no_vote: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, loop T1," => "s, S1 handles Vote", "its vote stays none; Figure 2 gives S0");
 
+script!(a_loop_publishes_its_term_late: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, late loop T1 v0,; S0 sleep" => "s, S1 replies to S0 before its view shows term 1");
+script!(a_loop_publishes_an_entry_late: LEADS, "S0 T1 v0 L [1]; S0>S1 Append 1 0 0 0 1 = 1 true, late loop T1 v0 [1],; S0 sleep" => "s, S1 replies to S0 before its view shows entry 1");
 script!(a_broken_rule_is_reported_once: "S0 T1 v0; S0 T1 v0 L" => "nobody except S0 has voted");
 script!(a_raft_without_a_view_gets_a_hint: "no view" => "with a view, the tests could name the first step that differs from Figure 2");
 
 script!(figure_2_has_no_difference: LEADS, COMMITS, "S0 snapshot T1 v0 L 1@1 c1; S0>S2 Snapshot 1 1 1 = 1 true, T1 1@1 c1,; S0 sleep" =>);
+script!(a_loop_may_make_the_step: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, loop T1 v0, T1 v0 L" =>);
 script!(a_pre_vote_may_change_nothing: "S0>S1 PreVote 1 0 0 = 0 true,, T1 v0" =>);
 script!(a_lease_may_ignore_a_candidate: LEADS, "S2 T1 v2; S2 T2 v2; S2>S1 Vote 2 0 0 = 1 false,," =>);
 script!(a_new_leader_may_append_a_no_op: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, T1 v0, T1 v0 L [1]" =>);
