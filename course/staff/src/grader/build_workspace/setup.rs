@@ -134,6 +134,10 @@ impl BuildWorkspace {
         let readable = parts.map(|part| cargo_home().join(part)).filter(|path| path.exists());
         let readable = readable.chain([self.toolchain_dir.clone(), self.labs_dir()]);
         self.sandbox.readable = readable.map(|path| [path.clone(), path]).collect();
+        // Without these locks, a build fails while a different Cargo rewrites the index. Cargo opens
+        // them for writing. No code of a submission runs in this sandbox.
+        let locks = [".package-cache", ".package-cache-mutate"].map(|it| cargo_home().join(it));
+        self.sandbox.writable.extend(locks.into_iter().filter(|path| path.exists()));
         let allowed = self.sandbox.with_writable(&self.target_dir());
         self.sandbox = allowed.with_context(|| error_context("change", &self.target_dir()))?;
         Ok(())
