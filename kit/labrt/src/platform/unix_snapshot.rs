@@ -91,10 +91,17 @@ fn send_request(thread: OsThread, skip_if_in_libc: bool, request: Request) -> Op
     HAS_REPLIED.store(false, Relaxed);
     ASKED_THREAD.store(thread.0, Relaxed);
     send_signal(thread);
-    let start = Instant::now();
+    let mut start = Instant::now();
+    let mut cpu_time = thread.cpu_time();
     let exists = || thread.is_waiting().is_some();
     while !HAS_REPLIED.load(Relaxed) && start.elapsed() < REPLY_TIMEOUT && exists() {
         std::thread::sleep(Duration::from_millis(1));
+        // On a busy machine, the handler may need long to resolve a backtrace.
+        let is_handling = ASKED_THREAD.load(Relaxed) == 0;
+        if is_handling && thread.cpu_time() > cpu_time {
+            start = Instant::now();
+            cpu_time = thread.cpu_time();
+        }
     }
     if HAS_REPLIED.load(Relaxed) { SNAPSHOT_REPLY.lock().take() } else { Some(Snapshot::default()) }
 }
@@ -108,7 +115,9 @@ extern "C" fn handle_signal(_: libc::c_int, _: *mut libc::siginfo_t, context: &l
     sim::current().and_then(|sim| sim.write_current_label(&mut name));
     let wants_snapshot = match &*REQUEST.lock() {
         Request::Snapshot => true,
-        Request::SnapshotOf(wanted) => wanted == name.text(),
+        Request::SnapshotOf(wanted) => {
+            wanted == name.text() && sim::current().is_none_or(|sim| sim.is_on_current_stack())
+        }
         Request::Name => false,
     };
     *RUNNING_NAME.lock() = name;

@@ -67,6 +67,16 @@ impl Sim {
         Some(Overflow { thread, time })
     }
 
+    /// Returns whether the caller runs on the stack of the current thread. During a switch, the next
+    /// thread is already current, but a backtrace would have the calls of a different one.
+    #[cfg(unix)]
+    pub(crate) fn is_on_current_stack(&self) -> bool {
+        let super::ThreadEngine::Coro(engine) = &self.engine else { return true };
+        let local = 0_u8;
+        let owner = engine.stack_owner((&raw const local).addr());
+        owner.is_some() && owner == self.with_current(|thread| thread.serial)
+    }
+
     /// Writes the label of the current thread without allocating, and returns where the
     /// thread was spawned.
     pub(crate) fn write_current_label(&self, label: &mut LineBuffer) -> Option<CallSite> {

@@ -119,12 +119,12 @@ fn typical_snapshot(thread: OsThread) -> Snapshot {
     let count = |name: &&String| names.iter().filter(|other| other == name).count();
     let name = names.iter().max_by_key(count).cloned().unwrap_or_default();
     let begin = Instant::now();
-    while begin.elapsed() < 2 * SNAPSHOT_TIMEOUT {
-        // A thread that never leaves libc is not in a short call such as `malloc`.
-        let skips_libc = begin.elapsed() < SNAPSHOT_TIMEOUT;
-        if let Some(snapshot) = platform::snapshot_of(thread, &name, skips_libc) {
-            return Snapshot { thread: name, ..snapshot };
-        }
+    let mut snapshot = None;
+    while snapshot.is_none() && begin.elapsed() < SNAPSHOT_TIMEOUT {
+        snapshot = platform::snapshot_of(thread, &name, true);
     }
-    Snapshot { thread: name, ..Snapshot::default() }
+    // A thread that never leaves libc is not in a short call such as `malloc`.
+    let in_libc = || (0..4 * SAMPLES).find_map(|_| platform::snapshot_of(thread, &name, false));
+    let snapshot = snapshot.or_else(in_libc).unwrap_or_default();
+    Snapshot { thread: name, ..snapshot }
 }
