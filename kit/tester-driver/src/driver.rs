@@ -153,6 +153,9 @@ fn process_seed(test: &Test, options: &RunOptions, lines: &Arc<TestLines>) -> Ou
 /// Runs one seed, which takes many runs with several cases or systematic fault injection. Returns
 /// the outcome of the failed run, or else of the first.
 fn run_seed(test: &Test, options: &RunOptions, lines: &Arc<TestLines>) -> Outcome {
+    if let TestKind::Scenarios(queue) = &test.kind {
+        queue.rewind();
+    }
     let mut outcome = run_checked(test, options, lines, stuck_reporter(test, lines));
     if let TestKind::Scenarios(queue) = &test.kind {
         while outcome.failure().is_none() && queue.advance() {

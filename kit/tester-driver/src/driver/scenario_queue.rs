@@ -22,11 +22,15 @@ impl ScenarioQueue {
         self.files.get(self.current()).cloned()
     }
 
-    /// Advances to the next scenario. After the last one, wraps around and returns false.
+    /// Goes back to the first scenario, for a new seed.
+    pub(super) fn rewind(&self) {
+        self.current.with(|current| *current = 0);
+    }
+
+    /// Advances to the next scenario. Stays at the last one, which a replay must play again.
     pub(super) fn advance(&self) -> bool {
-        self.current.with(|current| {
-            *current = (*current + 1) % self.files.len().max(1);
-            *current > 0
-        })
+        let has_next = self.current() + 1 < self.files.len();
+        self.current.with(|current| *current += usize::from(has_next));
+        has_next
     }
 }
