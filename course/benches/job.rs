@@ -1,5 +1,4 @@
-//! The code that the two benchmarks of MapReduce share. They count the words of
-//! a generated text with the programs of the package `mapreduce`.
+//! Counts the words of a generated text with the programs of the package `mapreduce`.
 
 use std::fs::{self, File};
 use std::io::{self, BufWriter};
