@@ -119,10 +119,8 @@ fn inline_includes(root: &Path, patch: &str) -> Result<String> {
         };
         let path = root.join(catalogue::FOLDER).join(name);
         let code = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
-        for line in code.split_inclusive('\n') {
-            inlined.push('+');
-            inlined.push_str(line);
-        }
+        let added = String::from_iter(code.split_inclusive('\n').map(|line| format!("+{line}")));
+        inlined += &inline_includes(root, &added)?;
     }
     Ok(inlined)
 }

@@ -26,7 +26,8 @@ fn a_copy_hides_one_bug() {
 fn a_copy_has_the_code_that_its_bug_includes_from_the_catalogue() {
     let include = "include!(\"../../course/bugs/shared.rs\");\npub fn grants";
     let sandbox = Sandbox::new(&[("shared", "safety", "pub fn grants", include)]);
-    sandbox.write("course/bugs/shared.rs", "fn one() {}\nfn two() {}\n");
+    sandbox.write("course/bugs/shared.rs", "include!(\"../bugs/inner.rs\");\nfn two() {}\n");
+    sandbox.write("course/bugs/inner.rs", "fn one() {}\n");
     sandbox.run(0, "--play ../mine");
     let code = sandbox.read("../mine/raft/src/lib.rs");
     assert!(code.contains("\nfn one() {}\nfn two() {}\npub fn grants"), "{code}");
