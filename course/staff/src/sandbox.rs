@@ -148,8 +148,9 @@ impl Sandbox {
     /// Checks that the sandbox's user may not open a file or folder. Without bubblewrap, only the
     /// permissions keep a program from reading it.
     pub(crate) fn check_closed(&self, path: &Path) -> Result<()> {
+        let Some(user) = self.user else { return Ok(()) };
         // A pipe has no real path, and nobody else can open it.
-        let (Some(user), Ok(real)) = (self.user, path.canonicalize()) else { return Ok(()) };
+        let Ok(real) = path.canonicalize() else { return Ok(()) };
         ensure!(
             !self.may_open(user, &real)?,
             "a submission could read {} as the user {user}: close it with `chmod o=`, and keep \
@@ -326,23 +327,6 @@ mod tests {
             }
         } else {
             assert!(error.ends_with("--user-id is for root"), "{error}");
-        }
-    }
-
-    #[test]
-    fn the_filter_keeps_a_program_from_a_listener_on_loopback() {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
-        for is_open in [true, false] {
-            for protocol in ["tcp", "udp"] {
-                let script = format!("echo leak >/dev/{protocol}/127.0.0.1/{port}");
-                let output = sandbox.wrap(Command::new("bash").args(["-c", &script])).output();
-                assert_eq!(output.unwrap().status.success(), is_open, "{protocol}");
-            }
-            listener.set_nonblocking(!is_open).unwrap();
-            assert_eq!(listener.accept().is_ok(), is_open);
-            sandbox.deny_network().unwrap();
         }
     }
 

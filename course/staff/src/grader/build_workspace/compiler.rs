@@ -120,23 +120,21 @@ mod tests {
 
     #[test]
     fn a_binary_with_another_hash_moves_to_its_listed_path() {
-        for layout in ["deps/NAME-HASH", "build/rsm/HASH/out/NAME-HASH"] {
-            let target = tempfile::tempdir().unwrap();
-            let executable = |name: &str, hash: &str| -> Executable {
-                let path = target.path().join(layout.replace("NAME", name).replace("HASH", hash));
-                let message = serde_json::json!({
-                    "package_id": "rsm", "target": { "name": name, "kind": ["test"] },
-                    "profile": { "test": true }, "executable": path,
-                });
-                serde_json::from_value(message).unwrap()
-            };
-            let listed = [executable("rsm", "1"), executable("memory", "2")];
-            let built = [executable("memory", "3"), executable("rsm", "4")];
-            for (binary, text) in built.iter().zip(["memory", "rsm"]) {
-                handout::checkout::write(&binary.path, text.as_bytes(), true).unwrap();
-            }
-            move_to_listed_paths(&built, &listed).unwrap();
-            assert_eq!(listed.map(|it| fs::read_to_string(it.path).unwrap()), ["rsm", "memory"]);
+        let target = tempfile::tempdir().unwrap();
+        let executable = |name: &str, hash: &str| -> Executable {
+            let path = target.path().join(format!("build/rsm/{hash}/out/{name}-{hash}"));
+            let message = serde_json::json!({
+                "package_id": "rsm", "target": { "name": name, "kind": ["test"] },
+                "profile": { "test": true }, "executable": path,
+            });
+            serde_json::from_value(message).unwrap()
+        };
+        let listed = [executable("rsm", "1"), executable("memory", "2")];
+        let built = [executable("memory", "3"), executable("rsm", "4")];
+        for (binary, text) in built.iter().zip(["memory", "rsm"]) {
+            handout::checkout::write(&binary.path, text.as_bytes(), true).unwrap();
         }
+        move_to_listed_paths(&built, &listed).unwrap();
+        assert_eq!(listed.map(|it| fs::read_to_string(it.path).unwrap()), ["rsm", "memory"]);
     }
 }

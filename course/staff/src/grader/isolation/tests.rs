@@ -35,11 +35,14 @@ fn assert_is_too_open(error: &anyhow::Error) {
 #[test]
 fn a_submission_cannot_reach_a_listener_on_loopback() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let script = format!("echo leak >/dev/tcp/127.0.0.1/{}", listener.local_addr().unwrap().port());
+    let port = listener.local_addr().unwrap().port();
     let protected = without_bubblewrap(None, &[]).unwrap();
     for (sandbox, is_open) in [(Sandbox::new(RUN_LIMITS, None), true), (protected, false)] {
-        let output = sandbox.wrap(Command::new("bash").args(["-c", &script])).output().unwrap();
-        assert_eq!(output.status.success(), is_open, "{output:?}");
+        for protocol in ["tcp", "udp"] {
+            let script = format!("echo leak >/dev/{protocol}/127.0.0.1/{port}");
+            let output = sandbox.wrap(Command::new("bash").args(["-c", &script])).output().unwrap();
+            assert_eq!(output.status.success(), is_open, "{protocol}: {output:?}");
+        }
         listener.set_nonblocking(!is_open).unwrap();
         assert_eq!(listener.accept().is_ok(), is_open);
     }
