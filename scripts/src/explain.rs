@@ -32,7 +32,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 pub(crate) use options::Explain;
 use recorded_run::RecordedRun;
-use serde_json::{Value, json};
+use serde_json::json;
 use toolbox::files;
 use toolbox::runner::names::{self, Years};
 use toolbox::runner::workspace::{Test, Workspace};
@@ -77,9 +77,7 @@ pub(crate) fn run(options: &Explain) -> Result<()> {
         if name == "LAB_EDITS" { None } else { std::env::var(name).ok() }
     });
 
-    let Explanation { text, json: figures } = explain(options, &named, &all, years, &replay)?;
-    files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
-    stdout::print(printing::escaped_lines(&text).as_bytes())
+    explain(options, &named, &all, years, &replay)
 }
 
 /// Rejects a test name that exists in several labs. A tag such as `X` or `2A` may match many tests.
@@ -93,14 +91,6 @@ fn reject_ambiguous(name: &str, named: &[Test]) -> Result<()> {
     Ok(())
 }
 
-/// The result of a search.
-struct Explanation {
-    /// The text for the terminal.
-    text: String,
-    /// The contents of the `--json` file.
-    json: Value,
-}
-
 /// Explains a failure of one of the tests `named`, and writes the bundle. The search also uses
 /// the tests in `all` that belong to the same lab.
 fn explain(
@@ -109,7 +99,7 @@ fn explain(
     all: &[Test],
     years: Years,
     replay: &replay::CommandBuilder,
-) -> Result<Explanation> {
+) -> Result<()> {
     let end = Instant::now() + Duration::from_secs(options.seconds);
     let mut trials = Trials::new(end)?;
     let original = search::find_failure(&trials, named, options.seed, end)?;
@@ -131,7 +121,7 @@ fn explain(
     };
     if is_systematic {
         recorded.persist(&options.output)?;
-        return Ok(build_explanation(&original, &recorded, trials.finish(), replay));
+        return report(options, &original, &recorded, trials.finish(), replay);
     }
     // A full bundle takes about twice as long as the trace summary alone.
     let begin = Instant::now();
@@ -168,15 +158,17 @@ fn explain(
     if best.hash == recorded.run.hash {
         recorded.add_analysis(interval, risks)?;
     }
-    Ok(build_explanation(&original, &recorded, trials.finish(), replay))
+    report(options, &original, &recorded, trials.finish(), replay)
 }
 
-fn build_explanation(
+/// Writes the `--json` file, and prints the result of the search.
+fn report(
+    options: &Explain,
     original: &FailedRun<'_>,
     recorded: &RecordedRun<'_>,
     count: u64,
     replay: &replay::CommandBuilder,
-) -> Explanation {
+) -> Result<()> {
     let shortest = &recorded.run;
     let mut original_replay = replay.for_run(original.spec.test, original.spec.seed);
     original_replay.swept.clone_from(&original.spec.injected_faults);
@@ -196,6 +188,7 @@ fn build_explanation(
         "deciding_s": [recorded.interval.avoidable_at.as_secs_f64(), recorded.interval.inevitable_at.as_secs_f64()],
         "bundle": recorded.bundle.to_string_lossy(),
     });
+    files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
     let [original_replay, shortest_replay] = replays;
     let text = format!(
         "original: {}\nshortest: {}\n\n{}\nthe shortest of {count} runs:\n    {shortest_replay}\n\
@@ -205,5 +198,5 @@ fn build_explanation(
         recorded.format_steps(),
         recorded.timeline_hint()
     );
-    Explanation { text, json: figures }
+    stdout::print(printing::escaped_lines(&text).as_bytes())
 }
