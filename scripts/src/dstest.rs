@@ -30,7 +30,7 @@
 //!
 //! # Source files
 //!
-//! The files that other commands also use are in `runner`. These are dstest's own:
+//! The files that other commands also use are in `toolbox::runner`. These are dstest's own:
 //!
 //! | file | contents |
 //! |---|---|

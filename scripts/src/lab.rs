@@ -16,7 +16,7 @@
 //! | `handin` | checks and packs a student's code |
 //! | `staff` | hands `grade` and the other commands for instructors over to the grader |
 //!
-//! The staff's tools also use `explain` and `play`, so these modules are next to this one.
+//! The modules `explain` and `play` are next to this one.
 
 mod cluster;
 mod grep;

@@ -39,6 +39,6 @@ pub fn kit() -> Result<PathBuf, String> {
 }
 
 /// Formats the error message for a failed file operation.
-pub fn failed(action: &str, path: &Path, error: &std::io::Error) -> String {
+pub(crate) fn failed(action: &str, path: &Path, error: &std::io::Error) -> String {
     format!("cannot {action} {}: {error}", printing::escaped_name(path))
 }

@@ -80,7 +80,7 @@ use catalog::course;
 use catalog::edition::Edition;
 
 pub use cargo::facades;
-pub use files::{checkout, failed, git, kit, links, manifest, originals, sync};
+pub use files::{checkout, git, kit, links, manifest, originals, sync};
 pub use workspace::{class, contents, record};
 
 use contents::Handout;
