@@ -26,7 +26,8 @@ pub fn undecorated(line: &[u8]) -> Cow<'_, [u8]> {
 }
 
 fn without_colours(line: &[u8]) -> Vec<u8> {
-    let (mut plain, mut is_quoted) = (Vec::new(), false);
+    let mut plain = Vec::new();
+    let mut is_quoted = false;
     for part in line.split_inclusive(|&byte| byte == b'"') {
         if is_quoted {
             plain.extend_from_slice(part);

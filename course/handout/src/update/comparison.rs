@@ -144,7 +144,8 @@ impl<'a> Comparison<'a> {
     /// Returns a line that names the upgrade steps, if provided code outside the labs changes. A
     /// record does not name its release, but each release changes that code.
     pub(super) fn upgrade_note(&self) -> Option<&'static str> {
-        let (old, new) = (self.record, &self.source.record);
+        let old = self.record;
+        let new = &self.source.record;
         let mut code = old.kit_files().filter(|path| path.extension() == Some("rs".as_ref()));
         let is_shared = |path: &Path| !self.labs.iter().any(|lab| path.starts_with(lab));
         code.any(|path| is_shared(path) && old.hash_of(path) != new.hash_of(path)).then_some(

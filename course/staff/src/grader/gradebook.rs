@@ -56,7 +56,8 @@ impl Gradebook {
         let context = || error_context("use the roster", source);
         let mut roster = Roster::read(source).with_context(context)?;
         let column = Column::new(&mut roster, files.column.as_deref()).with_context(context)?;
-        let (keeps_grades, replaces_grades) = (files.keep_grades, files.replace_grades);
+        let keeps_grades = files.keep_grades;
+        let replaces_grades = files.replace_grades;
         Ok(Some(Gradebook { roster, path, column, keeps_grades, replaces_grades }))
     }
 

@@ -154,7 +154,8 @@ impl<'a> Scheme<'a> {
                 if points > 0.0 {
                     // Real time is slow, so by default only the first test of each part uses it.
                     // A hidden test does not take that run from the first public one.
-                    let (part, is_hidden) = (test.name_suffix(), points::is_hidden(test));
+                    let part = test.name_suffix();
+                    let is_hidden = points::is_hidden(test);
                     let is_first = !seen.contains(&(part, false)) && seen.insert((part, is_hidden));
                     // The first one may restart no server, and then its processes prove nothing.
                     let restarts =

@@ -5,7 +5,8 @@ use crate::lab;
 #[test]
 fn invalid_input_prints_one_error_line() {
     let scratch = tempfile::tempdir().unwrap();
-    let (class, nothing) = (scratch.path().to_str().unwrap(), tempfile::tempdir().unwrap());
+    let class = scratch.path().to_str().unwrap();
+    let nothing = tempfile::tempdir().unwrap();
     let empty = nothing.path().to_str().unwrap();
     let raft = scratch.path().join("alice/raft/src");
     std::fs::create_dir_all(&raft).unwrap();
@@ -43,7 +44,8 @@ fn a_blocked_bubblewrap_stops_the_grader_with_its_reason() {
     use std::os::unix::fs::PermissionsExt;
 
     let scratch = tempfile::tempdir().unwrap();
-    let (program, reason) = (scratch.path().join("bwrap"), "setting up uid map: Permission denied");
+    let program = scratch.path().join("bwrap");
+    let reason = "setting up uid map: Permission denied";
     std::fs::write(&program, format!("#!/bin/sh\necho 'bwrap: {reason}' >&2; exit 1")).unwrap();
     std::fs::set_permissions(&program, PermissionsExt::from_mode(0o755)).unwrap();
     let path = format!("{}:{}", scratch.path().display(), std::env::var("PATH").unwrap());
@@ -97,7 +99,8 @@ fn bughunt_and_handbook_name_the_workspace_around_the_current_folder() {
         let mut command = std::process::Command::new(program);
         command.arg(argument).current_dir(top.join("below")).env_remove("SCRIPTS_WORKSPACE");
         let output = command.output().unwrap();
-        let (stderr, top) = (String::from_utf8(output.stderr).unwrap(), top.to_str().unwrap());
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        let top = top.to_str().unwrap();
         let [first, error] = Vec::from_iter(stderr.lines())[..] else { panic!("{stderr}") };
         assert_eq!(first, format!("workspace: {top}"));
         assert!(

@@ -55,10 +55,12 @@ impl OutputCapture {
     pub fn attach(command: &mut Command) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
         command.stdout(writer.try_clone()?).stderr(writer);
-        let (buffer, (open, eof)) = (Arc::new(Mutex::new(Vec::new())), channel());
+        let buffer = Arc::new(Mutex::new(Vec::new()));
+        let (open, eof) = channel();
         let shared = Arc::clone(&buffer);
         std::thread::Builder::new().spawn(move || {
-            let (_open, mut block) = (open, vec![0; HEAD_TAIL_BYTES]);
+            let _open = open;
+            let mut block = vec![0; HEAD_TAIL_BYTES];
             while let Ok(length @ 1..) = reader.read(&mut block) {
                 let mut buffer = shared.lock().expect("no holder panics");
                 buffer.extend_from_slice(&block[..length]);

@@ -113,7 +113,8 @@ impl Edits {
                         continue;
                     }
                 };
-            let (student, heading) = (copy.label(row), cell.1);
+            let student = copy.label(row);
+            let heading = cell.1;
             edits.lost.push(format!(
                 "warning: {student} loses {value} in {heading:?} of {name}: {reason}"
             ));
