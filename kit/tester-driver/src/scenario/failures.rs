@@ -77,13 +77,7 @@ impl Stage {
         self.fail(finding!(NoProgress), why)
     }
 
-    /// Fails the test because an expectation is wrong.
-    #[track_caller]
-    pub fn mismatch(&self, what: &str, expected: &str, found: &str) -> ! {
-        self.mismatch_with(finding!(WrongResult), what, expected, found)
-    }
-
-    /// Like [`mismatch`](Self::mismatch), with a finding that has further evidence.
+    /// Fails the test because an expectation is wrong. `finding` may have further evidence.
     #[track_caller]
     pub fn mismatch_with(&self, finding: Finding, what: &str, expected: &str, found: &str) -> ! {
         let message = format!("{what}\nexpected: {expected}\nfound:    {found}");

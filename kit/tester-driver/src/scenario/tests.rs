@@ -14,7 +14,7 @@ use crate::driver::single_run::{Replay, RunSetup, Test, TestKind, run_once};
 use crate::program::test_name::TestName;
 use crate::report::outcome::Outcome;
 use tester_core::run::locks::Shared;
-use tester_core::{Cluster, Net, Node, RunOptions, Setup, ms};
+use tester_core::{Cluster, Net, Node, RunOptions, Setup, finding, ms};
 
 /// Counts a server's received, answered and failed pings.
 struct Pinger(Arc<Shared<[u64; 3]>>);
@@ -59,8 +59,9 @@ impl Lab for ToyLab {
             help: "",
             run: |toy, with| {
                 let found = toy.node(with.party).0.get().map(|count| count.to_string()).join(" ");
-                if found != with.words.join(" ") {
-                    toy.0.mismatch("wrong counts", &with.words.join(" "), &found);
+                let expected = with.words.join(" ");
+                if found != expected {
+                    toy.0.mismatch_with(finding!(WrongResult), "wrong counts", &expected, &found);
                 }
             },
         },
