@@ -88,7 +88,8 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     let mut changes = Changes::default();
     // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
-    let (mut differing, mut matching) = (Vec::new(), BTreeSet::new());
+    let mut differing = Vec::new();
+    let mut matching = BTreeSet::new();
     for dep_info in &dep_infos {
         let (Some(read), Ok(text)) = (modified_time(dep_info), fs::read_to_string(dep_info)) else {
             continue;

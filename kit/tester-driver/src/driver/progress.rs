@@ -112,7 +112,8 @@ impl Progress {
 impl LatestRun {
     /// With the test's command in `replay`, the line of a slow run suggests a shorter one.
     fn status_line(&mut self, interval: Duration, replay: Option<&Replay>) -> String {
-        let (seed, ops) = (self.seed, self.progress.ops());
+        let seed = self.seed;
+        let ops = self.progress.ops();
         let Some(clock) = &self.clock else { return format!("{ops} operations") };
         let now = clock.read();
         let time = now.as_secs_f64();
@@ -235,7 +236,8 @@ mod tests {
 
     #[test]
     fn line_names_the_seed_the_virtual_time_and_the_operations() {
-        let (progress, context) = (Progress::default(), context());
+        let progress = Progress::default();
+        let context = context();
         let followed = progress.clone();
         let run = labrt::run(&labrt::Config::default(), move || {
             followed.track_run(42, &context);

@@ -91,7 +91,8 @@ impl<'a, R: Calls> RecordedCall<'a, R> {
     pub fn end(self, describe: impl FnOnce(&mut R) -> (R::Input, R::Output)) {
         self.context.progress().call_returns(self.start_time);
         let Some((history, client)) = self.recording else { return };
-        let (call, ret) = (self.start_time, self.context.progress().history_time());
+        let call = self.start_time;
+        let ret = self.context.progress().history_time();
         history.1.fetch_sub(1, Relaxed);
         history.0.with(|record| {
             let (input, output) = describe(&mut record.calls);

@@ -46,7 +46,8 @@ pub(crate) fn comparison(expected: &str, received: &str) -> String {
     if are_short(expected, received) {
         return difference;
     }
-    let (one, other) = (elide_against(expected, received), elide_against(received, expected));
+    let one = elide_against(expected, received);
+    let other = elide_against(received, expected);
     format!("{difference}\n  expected {one}\n  received {other}")
 }
 
