@@ -167,7 +167,8 @@ pub(crate) fn snapshot_of(thread: OsThread, name: &str, _: bool) -> Option<Snaps
 
 /// Takes a snapshot of a thread. Its [`Activity`] is thread-local, so only the id is filled in.
 pub(crate) fn snapshot(thread: OsThread, _is_computing: bool) -> Snapshot {
-    let (mut calls, mut label) = (Vec::with_capacity(MAX_FRAMES), LineBuffer::EMPTY);
+    let mut calls = Vec::with_capacity(MAX_FRAMES);
+    let mut label = LineBuffer::EMPTY;
     // The lock keeps the thread from ending.
     let simulations = SIMULATIONS.lock();
     let simulated = thread.while_suspended(|registers| {

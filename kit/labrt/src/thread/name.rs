@@ -38,14 +38,8 @@ impl From<String> for ThreadName {
 /// Names an unnamed thread after its spawn site, such as `raft.rs:120`. Does not allocate, because
 /// a signal handler uses this.
 pub(crate) fn default_name(site: &'static Location<'static>) -> impl fmt::Display {
-    struct SpawnSite(&'static Location<'static>);
-
-    impl fmt::Display for SpawnSite {
-        fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            let file = self.0.file().rsplit(['/', '\\']).next().unwrap_or_default();
-            write!(f, "{file}:{}", self.0.line())
-        }
-    }
-
-    SpawnSite(site)
+    fmt::from_fn(move |f| {
+        let file = site.file().rsplit(['/', '\\']).next().unwrap_or_default();
+        write!(f, "{file}:{}", site.line())
+    })
 }

@@ -212,7 +212,7 @@ fn a_replay_prints_only_what_no_earlier_run_has_printed() {
         {
             labrt::unobserved::show_replayed(shows);
             let observer = labrt::Observer { replay, ..Default::default() };
-            labrt::run_observed(&Config::default(), observer, move || print!("<{name}>"));
+            labrt::run_with_cause(&Config::default(), observer, move || print!("<{name}>"));
         }
     };
     let Some(output) = tester::ChildTest::new().arg("--nocapture").run(body) else { return };

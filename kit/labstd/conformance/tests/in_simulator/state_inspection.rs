@@ -53,7 +53,7 @@ fn inspecting_state_at_every_step_has_no_effect() {
         });
         let observer = Observer { recorder: Some(recorder), ..Observer::default() };
         let config = Config { seed, ..Config::default() };
-        let observed = labrt::run_observed(&config, observer, move || server.work());
+        let (observed, _) = labrt::run_with_cause(&config, observer, move || server.work());
         let plain = simulate(seed, || Server::default().work());
         assert_eq!((observed.result, observed.stats.hash), (plain.result, plain.stats.hash));
         let seen = seen.lock().unwrap();
