@@ -53,7 +53,7 @@ type ConnectionHandler = dyn Fn(&Pending) + Send + Sync;
 
 impl Acceptor {
     /// Returns an acceptor that keeps at most `max_pending` connections pending.
-    pub(crate) fn with_spawn(max_pending: usize, spawn: SpawnFn) -> Arc<Self> {
+    pub(crate) fn new(max_pending: usize, spawn: SpawnFn) -> Arc<Self> {
         assert!(max_pending > 0, "an acceptor needs room for one pending connection");
         Arc::new(Acceptor {
             max_pending,
@@ -140,12 +140,6 @@ impl Acceptor {
 }
 
 impl Pending {
-    /// Returns the connection's number: 1 for the first accepted connection, then 2,
-    /// 3, ...
-    pub(crate) fn number(&self) -> u64 {
-        self.number
-    }
-
     /// Returns the connection.
     pub(crate) fn socket(&self) -> &Socket {
         &self.socket

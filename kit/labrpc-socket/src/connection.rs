@@ -30,7 +30,7 @@ pub(crate) fn serve_connection(connections: &Arc<Connections>, pending: &Pending
     // If the handshake fails, close the connection without a reply.
     let Ok(()) = result else { return };
     let Ok((sender, mut receiver)) = frame_io::split(pending.admit(), options) else { return };
-    let peer = Arc::new(Peer::new(pending.number(), sender));
+    let peer = Arc::new(Peer::new(sender));
     let server = Arc::new(connections.accept(&peer));
     let connection = Connection {
         connections,

@@ -45,7 +45,7 @@ pub(crate) struct ConnectionSlot(Arc<Connections>);
 impl Connections {
     pub(crate) fn new(options: Options, limits: Limits, make_server: Box<MakeServer>) -> Self {
         Connections {
-            acceptor: Acceptor::with_spawn(limits.max_pending, limits.spawn),
+            acceptor: Acceptor::new(limits.max_pending, limits.spawn),
             semaphore: CallSemaphore::new(limits.max_total_load),
             options,
             limits,

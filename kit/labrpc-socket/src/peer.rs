@@ -12,15 +12,14 @@ type CloseCallback = Box<dyn FnOnce(&ConnectionError) + Send>;
 
 /// A client's connection, as the server sees it.
 pub struct Peer {
-    number: u64,
     sender: FrameSender,
     close_callbacks: Mutex<Vec<CloseCallback>>,
 }
 
 impl Peer {
     /// Creates a peer whose replies go through `sender`.
-    pub(crate) fn new(number: u64, sender: FrameSender) -> Self {
-        Peer { number, sender, close_callbacks: Mutex::default() }
+    pub(crate) fn new(sender: FrameSender) -> Self {
+        Peer { sender, close_callbacks: Mutex::default() }
     }
 
     /// Registers a function. As soon as the connection ends for any reason, the
@@ -47,6 +46,6 @@ impl Peer {
 
 impl fmt::Debug for Peer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Peer").field("number", &self.number).finish_non_exhaustive()
+        f.debug_struct("Peer").finish_non_exhaustive()
     }
 }
