@@ -12,7 +12,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use tester::unstable::trace_call;
 use tester::versioned::{Client, KvError};
 use tester::{Context, Helper, Net, fail, randstring};
 
@@ -27,31 +26,6 @@ const HOLDING_TIME: Duration = Duration::from_millis(10);
 
 /// The length of a lock's name.
 const NAME_LENGTH: usize = 12;
-
-/// Converts the tester's error to an error of this crate.
-fn own(error: KvError) -> kvsrv1::KvError {
-    match error {
-        KvError::NoKey => kvsrv1::KvError::NoKey,
-        KvError::WrongVersion => kvsrv1::KvError::WrongVersion,
-        KvError::Maybe => kvsrv1::KvError::Maybe,
-    }
-}
-
-/// The lab's lock. A report names the call that hangs.
-pub(crate) struct Lock<'a> {
-    lock: kvsrv1::lock::Lock<'a>,
-    name: String,
-}
-
-impl Lock<'_> {
-    pub(crate) fn acquire(&self) {
-        trace_call(|| format!("acquire() of the lock {:?}", self.name), || self.lock.acquire());
-    }
-
-    pub(crate) fn release(&self) {
-        trace_call(|| format!("release() of the lock {:?}", self.name), || self.lock.release());
-    }
-}
 
 /// One client acquires and releases a lock.
 #[test]

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use tester::unstable::{CustomReport, Shared};
+use tester::unstable::{CustomReport, Shared, trace_call};
 use tester::versioned::{Client, KvError};
 use tester::{Context, fail};
 
-use super::{Lock, own};
 use crate::harness::Clerk;
 
 /// A report shows a clerk that returns `Maybe` this many times in a row.
@@ -74,6 +73,12 @@ struct Overlap {
     lock: String,
     holders: [Holder; 2],
     lines: Vec<String>,
+}
+
+/// The lab's lock. A report names the call that hangs.
+pub(crate) struct Lock<'a> {
+    lock: kvsrv1::lock::Lock<'a>,
+    name: String,
 }
 
 /// A client that uses locks. It is also their clerk, and records their puts.
@@ -203,7 +208,7 @@ impl Contender<'_> {
 
     pub(crate) fn acquire(&self, lock: &Lock<'_>) {
         self.last_put.with(Option::take);
-        self.call("acquire", || lock.acquire());
+        self.call("acquire", &lock.name, || lock.lock.acquire());
         let Holders { by_lock, puts, first_overlap, .. } = self.holders;
         let holder = Holder { client: self.name.clone(), since: now(), put: self.last_put.get() };
         if let Some(first) = by_lock.with(|all| all.insert(lock.name.clone(), holder.clone())) {
@@ -216,14 +221,14 @@ impl Contender<'_> {
 
     pub(crate) fn release(&self, lock: &Lock<'_>) {
         self.holders.by_lock.with(|all| all.remove(&lock.name));
-        self.call("release", || lock.release());
+        self.call("release", &lock.name, || lock.lock.release());
     }
 
-    fn call(&self, name: &'static str, function: impl FnOnce()) {
+    fn call<T: fmt::Debug>(&self, name: &'static str, lock: &str, function: impl FnOnce() -> T) {
         self.caller.with(|caller| *caller = name);
         let call = LockCall { began: now(), read: None };
         self.holders.calls.with(|calls| calls.insert(self.name.clone(), call));
-        function();
+        trace_call(|| format!("{name}() of the lock {lock:?}"), function);
         self.holders.calls.with(|calls| calls.remove(&self.name));
     }
 }
@@ -265,6 +270,15 @@ impl kvsrv1::KvClerk for Contender<'_> {
             puts[index].returned = Some(returned);
         });
         result.map_err(own)
+    }
+}
+
+/// Converts the tester's error to an error of this crate.
+fn own(error: KvError) -> kvsrv1::KvError {
+    match error {
+        KvError::NoKey => kvsrv1::KvError::NoKey,
+        KvError::WrongVersion => kvsrv1::KvError::WrongVersion,
+        KvError::Maybe => kvsrv1::KvError::Maybe,
     }
 }
 
