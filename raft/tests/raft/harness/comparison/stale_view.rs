@@ -43,7 +43,8 @@ impl EarlyReply {
     fn new(server: &Server, handler: &Handler, reply: &Message) -> Option<Self> {
         let time = forwarding::answer_time()?;
         let view = server.steps_since(time).first()?.after();
-        let (request, caller) = (&handler.request, handler.call.sender);
+        let request = &handler.request;
+        let caller = handler.call.sender;
         let term = value(&request.term).filter(|&term| value(&reply.term) == Some(term))?;
         let claim = match request.rpc? {
             _ if view.term < term => Claim::Term(term),
