@@ -99,7 +99,7 @@ fn whole_store_walk_X() {
     });
 }
 
-/// As [`whole_store`], but without faults. So all clients make calls at the same time. Some
+/// As [`whole_store_walk_X`], but without faults. So all clients make calls at the same time. Some
 /// messages take longer than others, so the groups of a transaction commit it at different
 /// times.
 #[test]

@@ -1,7 +1,6 @@
 //! The operations of test clients, and the model of the whole store for the linearizability check.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::sync::Arc;
 
 use porcupine::{Limits, Model, Operation, Verdict, check_operations, check_operations_verbose};
@@ -128,7 +127,7 @@ impl Calls for Client {
     fn make(&self, call: Call) -> Values {
         let recorded = self.begin(format_args!("{call:?}"));
         let read = writes::remember(self, &call, || execute(self.clerk(), &call));
-        self.done(&Shown(&read));
+        self.done(&format_args!("{read:?}"));
         recorded.end(|_| (call, read.clone()));
         read
     }
@@ -170,15 +169,6 @@ fn execute(clerk: &Clerk, call: &Call) -> Values {
             "{call:?} must succeed, but has returned an error: {error}"
         )
     })
-}
-
-/// Shows values in a log line.
-struct Shown<'a>(&'a Values);
-
-impl fmt::Display for Shown<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:?}", self.0)
-    }
 }
 
 /// The history of the calls. A call can use several keys, so the history cannot be
