@@ -4,8 +4,7 @@ use std::sync::Arc;
 
 use labrt::thread::{sleep, yield_now};
 use labrt::time::Duration;
-use tester::unstable::OnLeak;
-use tester::unstable::RunOptions;
+use tester::unstable::{OnLeak, RunOptions};
 use tester::{Context, ensure_eq};
 
 use crate::client::Callers;

@@ -276,7 +276,8 @@ impl KeyMode {
             Function::Read => event.kind == EventType::Ok,
             _ => event.kind == EventType::Invoke,
         });
-        let (mut has_vector_key, mut has_plain_key) = (false, false);
+        let mut has_vector_key = false;
+        let mut has_plain_key = false;
         for event in with_values {
             match KeyMode::Pairs.key_and_value(event).0 {
                 None | Some(Value::Nil) => return KeyMode::None,

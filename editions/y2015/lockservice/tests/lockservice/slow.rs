@@ -35,7 +35,8 @@ fn late_forward_X() {
         let [primary, backup] = [PRIMARY, BACKUP].map(|server| h.servers().server_id(server));
         let [one, two] = [h.client(), h.client()];
         let orders = [[(Lock, "a"), (Unlock, "a")], [(Unlock, "a"), (Lock, "a")]];
-        let (calls, [before, after]) = (ctx.cases().each_of(&orders), ctx.cases().each_of(&orders));
+        let calls = ctx.cases().each_of(&orders);
+        let [before, after] = ctx.cases().each_of(&orders);
         let mut history = vec![record(1, &two, before)];
         faults.set([Kind::Bursts.of(backup).against(primary).up_to(SECOND)]);
         let late = ctx.spawn("client 0", move || calls.map(|call| record(0, &one, call)));

@@ -52,7 +52,8 @@ fn moved(before: &Config, next: &Config) -> Vec<usize> {
 #[track_caller]
 fn check_moves(before: &Config, next: &Config) {
     let moved = moved(before, next);
-    let (shard, moves) = (moved.first().copied().unwrap_or(0), moved.len());
+    let shard = moved.first().copied().unwrap_or(0);
+    let moves = moved.len();
     let fewest = fewest_moves(before, next);
     let (rule, demand) = if next.groups.is_empty() {
         (9, "without a group all must have gid 0".to_owned())

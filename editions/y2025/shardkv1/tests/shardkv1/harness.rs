@@ -48,8 +48,7 @@ use labrt::thread;
 use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
 use tester::faults::LateRequests;
 pub(crate) use tester::ms;
-use tester::unstable::Links;
-use tester::unstable::Shared;
+use tester::unstable::{Links, Shared};
 use tester::versioned::{self, Client};
 use tester::{Amount, Cluster, Columns, Context, Helper, Net, Node, TestNetwork, ensure};
 
