@@ -122,8 +122,7 @@ check_lint() {
             fail "$tool is missing; install Rust with rustup, then: rustup component add rustfmt clippy"
     done
     step cargo fmt --all --check
-    step cargo fmt --manifest-path course/raft-rs/Cargo.toml --check
-    step cargo fmt --manifest-path course/omnipaxos/Cargo.toml --check
+    step cargo fmt --manifest-path course/adapters/Cargo.toml -p register -p on-omnipaxos --check
     step .ci/lint
     step "${clippy[@]}" --workspace --all-features --all-targets -- "${deny_warnings[@]}"
     # These tests run only on request, so --all-targets leaves them out.
