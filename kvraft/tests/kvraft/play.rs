@@ -1,5 +1,4 @@
-//! Runs [scenarios](tester::scenario) against the key/value service. Each command is a method of
-//! `Play` or of [`ServiceLab`].
+//! Runs [scenarios](tester::scenario) against the key/value service. Each command is a method.
 
 use tester::clients::play::{Outcome, Parties, ServiceLab};
 use tester::scenario::{Command, Lab, Painter, Stage, States};
@@ -114,5 +113,24 @@ impl Play {
     /// Checks the result of a client's latest operation.
     pub(crate) fn expect_got(&self, client: usize, result: &str) {
         self.expect_outcome(client, &result);
+    }
+}
+
+#[allow(dead_code, reason = "lets your own tests use these commands without importing the trait")]
+impl Play {
+    pub(crate) fn send(&self, client: usize, server: usize) {
+        ServiceLab::send(self, client, server);
+    }
+
+    pub(crate) fn replicate(&self, leader: usize, peers: &[usize]) {
+        ServiceLab::replicate(self, leader, peers);
+    }
+
+    pub(crate) fn serve(&self, client: usize, servers: &[usize]) {
+        ServiceLab::serve(self, client, servers);
+    }
+
+    pub(crate) fn expect_waiting(&self, client: usize) {
+        self.expect_outcome(client, &Outcome::Waiting);
     }
 }
