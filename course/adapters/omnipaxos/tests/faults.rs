@@ -22,5 +22,9 @@ fn snapshots_lose_decided_entries() {
     let Some(output) = child.run(|| replica::test::<Omni<true>>(3, Links::Sessions)) else {
         return;
     };
-    output.assert_contains(&["the servers disagree", " lacks ", "by a snapshot, at src/lib.rs"]);
+    output.assert_contains(&[
+        "the servers disagree",
+        " lacks ",
+        "by a snapshot, at omnipaxos/src/lib.rs",
+    ]);
 }
