@@ -388,6 +388,27 @@ fn a_change_long_after_a_reply_is_not_its_arrival() {
 }
 
 #[test]
+fn a_reply_outlasts_a_stall_but_not_a_sleep() {
+    for (sleeps, text) in [(false, "S0, 502 ms after S2's reply"), (true, "0.512 S0: n 0 → 1")] {
+        let mut run = TraceBuilder::new();
+        run.state(0, 9, "n=0");
+        let thread = run.t + 1;
+        run.call(Some(0), 2, "Db.Ask 1", "2");
+        let site = Some(Site { file: "src/a.rs", line: 7 });
+        let what = What::Fault(Fault::Stall { nanos: 500_000_000 });
+        run.steps.take(&Step { t: run.t, thread, name: "", server: Some(0), site, what });
+        run.t += 500_000_000;
+        run.add(Some(0), json!({"kind": "timer", "of": thread}));
+        if sleeps {
+            run.t -= 1_000_000;
+            run.add(Some(0), json!({"kind": "timer", "of": thread}));
+        }
+        run.state(0, thread, "n=1");
+        run.assert_shows(&Finding::new(FailureKind::Assertion), &[text]);
+    }
+}
+
+#[test]
 fn a_request_is_late_only_if_a_newer_one_has_arrived() {
     for (arrivals, is_late) in [(&[2, 1][..], true), (&[1], false)] {
         let mut run = TraceBuilder::new();
