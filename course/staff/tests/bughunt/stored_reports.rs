@@ -12,7 +12,7 @@ const EXCEPTIONS: &[(&str, usize)] = &[
     ("raft/raft-2b:2-no-views", 41),
     ("raft/raft-2b:6-no-views", 46),
     ("raft/raft-2b:7-no-views", 52),
-    ("raft/raft-2c:3-no-views", 48),
+    ("raft/raft-2c:3-no-views", 46),
     ("raft/wrong-reply-term", 39),
     ("shardkv/shardkv:19", 47),
     ("shardkv/shardkv:5-no-views", 42),
