@@ -104,7 +104,7 @@ debian() {
 # crate PACKAGE: installs a Rust program under target/tools. A ready build saves minutes.
 crate() {
     if command -v micromamba >/dev/null; then
-        micromamba create --quiet --yes --prefix "$tools/$1" --channel conda-forge "$1"
+        micromamba create --yes --prefix "$tools/$1" --channel conda-forge "$1"
         mkdir -p "$tools/bin"
         ln -sf "$tools/$1/bin/$1" "$tools/bin/"
     else
