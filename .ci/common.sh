@@ -93,6 +93,11 @@ need() {
     command -v "$1" >/dev/null || fail "$1 is still missing"
 }
 
+# In CI, the unit tests of the grader's sandbox fail without bubblewrap.
+need_for_tests() {
+    [ -z "${CI:-}" ] || need bwrap debian bubblewrap
+}
+
 # debian PACKAGE...: installs packages of Debian or Ubuntu.
 debian() {
     local root=()
