@@ -16,16 +16,23 @@ pub fn build(
     workspace: &Workspace,
     metadata: &Metadata,
 ) -> Result<Vec<Test>> {
-    let labs = choose_packages(names, years, metadata)?;
+    let packages = choose_packages(names, years, metadata)?;
     if !std::io::stderr().is_terminal() {
         printing::error_line!("building the tests; the first time takes a few minutes");
     }
-    workspace.copied_tests(&labs, || {
-        environment::query_cargo(workspace.test_command(&labs)).unwrap_or_else(|error| {
-            printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
-            Default::default()
-        })
-    })
+    // A student builds one lab at a time. One command for several labs would unify the features of
+    // their dependencies, and so build Raft's tests a second time.
+    let is_own = |package: &Lab| !years.has_lab(&package.package);
+    let mut tests = Vec::new();
+    for labs in packages.chunk_by(|one, next| is_own(one) && is_own(next)) {
+        tests.extend(workspace.copied_tests(labs, || {
+            environment::query_cargo(workspace.test_command(labs)).unwrap_or_else(|error| {
+                printing::error_line!("warning: the tests lack the variables of Cargo: {error:#}");
+                Default::default()
+            })
+        })?);
+    }
+    Ok(tests)
 }
 
 /// Returns the packages that contain the named tests. Looks for each name in the course's labs,
