@@ -30,6 +30,8 @@ use toolbox::runner::names::{is_required_torture, needs_real_clock};
 use toolbox::runner::workspace::Test;
 use toolbox::{root, stdout};
 
+use super::handin::restrictions;
+use super::handin::submission::Submission;
 use super::torture::{SkipList, Suite, SuiteKind};
 pub(super) use next_step::{Step, UnprovenFix};
 use part::{Part, first_parts, parts_of};
@@ -45,7 +47,19 @@ pub(super) struct Progress {
 }
 
 pub(super) fn print_status() -> Result<()> {
-    stdout::print(tables::status_table(&Progress::read_current()?))
+    stdout::print(tables::status_table(&Progress::read_current()?))?;
+    let root = root::find()?.folder;
+    // `lab submit` reports code that it cannot read.
+    if !root::is_repo_root(&root)
+        && let Ok(code) = Submission::open(&root)
+    {
+        for lab in &code.labs {
+            for message in restrictions::forbidden_crates(&root, &code, lab) {
+                printing::error_line!("warning: {message}");
+            }
+        }
+    }
+    Ok(())
 }
 
 pub(super) fn print_points() -> Result<()> {

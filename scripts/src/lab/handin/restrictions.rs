@@ -7,7 +7,7 @@ use anyhow::{Error, Result};
 
 use super::submission::Submission;
 use handout::contents::Item;
-use handout::{manifest, sync};
+use handout::{manifest, originals, sync};
 
 /// Prepended to each crate root of a student. Without unsafe code, it cannot read the tester's
 /// memory or run before the tests. There is no newline, so line numbers stay the same.
@@ -49,6 +49,31 @@ pub fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String> {
     let path = Path::new(lab).join("Cargo.toml");
     let manifest = handout.iter().find(|item| item.path == path);
     manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
+}
+
+/// Describes each crate that a student has added to a lab, and that its code names.
+pub(crate) fn forbidden_crates(root: &Path, code: &Submission, lab: &str) -> Vec<String> {
+    // Cargo reports a missing manifest.
+    let crates =
+        |path: &Path| manifest::crates(&std::fs::read(root.join(path)).unwrap_or_default());
+    let allowed = crates(&originals::of_manifest(lab));
+    let mut messages = Vec::new();
+    for name in crates(&Path::new(lab).join("Cargo.toml")) {
+        let is_same = |other: &str| other.replace('-', "_") == name.replace('-', "_");
+        if allowed.is_empty() || allowed.iter().any(|it| is_same(it)) {
+            continue;
+        }
+        let mut sources = code.files.iter().filter(|(path, _)| path.starts_with(lab));
+        let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+        if sources.any(|(_, text)| String::from_utf8_lossy(text).split(is_separator).any(is_same)) {
+            let name = printing::escaped(&name);
+            messages.push(format!(
+                "{lab} uses the crate {name}, which the grader does not allow: rewrite that code, \
+                 and run `cargo remove -p {lab} {name}`"
+            ));
+        }
+    }
+    messages
 }
 
 /// Returns the first line of the report about a lab that does not compile. It names the rule that

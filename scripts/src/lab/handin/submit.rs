@@ -64,6 +64,11 @@ fn pack(
     if let Some(mismatch) = needed.iter().find_map(|lab| letter_case::mismatch(&code.files, lab)) {
         bail!("no archive is written: for the grader, {mismatch}");
     }
+    let forbidden = needed.iter().flat_map(|lab| restrictions::forbidden_crates(root, &code, lab));
+    let forbidden = Vec::from_iter(forbidden);
+    if !forbidden.is_empty() {
+        bail!("no archive is written: {}", forbidden.join("; "));
+    }
     let changed = record.changed(root, &[]).map_err(Error::msg)?;
     let changed = changed.first().map(|path| {
         format!("the grader does not use your changes of {}", printing::escaped_name(path))
