@@ -75,7 +75,7 @@ caught!(
     broken(Mistake::SkipsACommand),
     SEEDS,
     "apply out of order 3",
-    "tests/raft/harness/node.rs:"
+    "tests/raft-harness/node.rs:"
 );
 caught!(
     applies_others,

@@ -9,11 +9,8 @@
 
 use tester::{Context, Net, fail};
 
+pub(crate) use crate::harness::check_log_size;
 use crate::harness::{Edition, Harness, MakeRaft, Snapshots, random, reference};
-
-/// The largest Raft state that a server may save, in bytes, not counting the
-/// snapshot.
-const MAX_LOG_SIZE: usize = 2000;
 
 /// What happens to one server each round. After a fault, that server may need a
 /// snapshot.
@@ -103,19 +100,6 @@ pub(crate) fn snap_common(ctx: &Context, make: MakeRaft, fault: Fault, net: Net,
         // The leader may have to send a snapshot to the server that was away.
         h.one(random(), servers, true);
         leader = h.check_one_leader();
-    }
-}
-
-/// Fails if a server has not trimmed its log.
-#[track_caller]
-pub(crate) fn check_log_size(h: &Harness) {
-    let size = h.cluster().log_size();
-    if size >= MAX_LOG_SIZE {
-        fail!(
-            TooCostly { found: size },
-            "Log size too large: {size} bytes\n\
-             Raft's saved state, not counting the snapshot, must be under {MAX_LOG_SIZE} bytes"
-        );
     }
 }
 

@@ -1,13 +1,19 @@
 //! Derives a student workspace's `Cargo.toml` files from this repository's.
 
+use std::path::Path;
+
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, value};
 
 use crate::cargo::facades::LOG_CRATE;
-use crate::cargo::{facades, settings};
+use crate::cargo::{cluster_stores, facades, harnesses, pins, settings};
 use crate::files::manifest::{inherited_dependency, remove_key};
 
 /// The package of the kit that only the tests of the lab `mapreduce` need.
 pub(crate) const MR_TESTER: &str = "tester-mapreduce";
+
+/// The members on which no package can depend.
+const NO_DEPENDENCIES: [&str; 3] =
+    ["kit/porcupine-cli", cluster_stores::PACKAGE_DIR, pins::PACKAGE_DIR];
 
 /// Returns the `Cargo.toml` of a workspace with only the packages in these folders.
 /// Its versions are the same as in the kit. A plain `cargo test` builds only the `labs`.
@@ -28,7 +34,7 @@ pub(crate) fn for_workspace(
         dependencies.retain(|key, source| {
             source.get("path").is_none() || facades::is_facade(key) || key == LOG_CRATE
         });
-        for path in members {
+        for path in members.iter().filter(|path| !NO_DEPENDENCIES.contains(&path.as_str())) {
             let name = path.rsplit('/').next().unwrap_or(path);
             dependencies.entry(name).or_insert(value(InlineTable::from_iter([("path", path)])));
         }
@@ -39,8 +45,15 @@ pub(crate) fn for_workspace(
     remove_key(workspace, "exclude");
     settings::adapt_root_manifest(&mut kit);
     // Cargo warns about the profile of a package that the workspace lacks.
-    if !members.iter().any(|member| member.ends_with(MR_TESTER)) {
-        remove_key(&mut kit["profile"]["dev"]["package"], MR_TESTER);
+    let is_absent = |name: &str| {
+        let is_optional = name == MR_TESTER || name.ends_with(harnesses::SUFFIX);
+        is_optional && !members.iter().any(|member| Path::new(member).ends_with(name))
+    };
+    for (_, profile) in kit["profile"].as_table_mut().into_iter().flat_map(Table::iter_mut) {
+        let profile = profile.as_table_mut().and_then(|it| it.get_mut("package"));
+        if let Some(packages) = profile.and_then(Item::as_table_mut) {
+            packages.retain(|name, _| !is_absent(name));
+        }
     }
     kit.to_string()
 }

@@ -23,12 +23,13 @@ pub(crate) const STAFF_SCRIPTS: [&str; 6] =
 /// The lints that forbid `println!` and similar macros in the kit.
 const PRINTING_LINTS: [&str; 3] = ["dbg_macro", "print_stderr", "print_stdout"];
 
-/// The packages in the `dev` profile that a workspace lacks. Cargo would warn about them.
-const ABSENT_PACKAGES: [&str; 12] = [
+/// The packages in the `dev` profile that a workspace lacks, or builds only with `--release`.
+const ABSENT_PACKAGES: [&str; 13] = [
     "csv",
     "labstd-conformance",
     "libyaml-rs",
     "plain-tests",
+    "porcupine-cli",
     "procfs",
     "procfs-core",
     "pulldown-cmark",

@@ -8,7 +8,7 @@ use catalog::course::{FOLDERS_OF_YEARS, Lab, includes_year};
 use toml_edit::Table;
 
 use crate::cargo::manifest_gen::MR_TESTER;
-use crate::cargo::{cluster_stores, facades, lints, manifest_gen, settings};
+use crate::cargo::{cluster_stores, facades, harnesses, lints, manifest_gen, pins, settings};
 pub use crate::files::item::Item;
 use crate::files::{checkout, git, item, links, manifest, originals};
 pub use crate::lab_selection::Handout;
@@ -160,9 +160,10 @@ impl Handout {
             let is_program = checkout::is_script(&bytes);
             let contents = match String::from_utf8(bytes) {
                 Ok(mut text) => {
-                    while is_students && let Some(given) = take_path_attr(&mut text) {
+                    let gets_copies = is_students || harnesses::has_file(&path);
+                    while gets_copies && let Some(given) = take_path_attr(&mut text) {
                         let copy = path.with_file_name(given.file_name().unwrap_or_default());
-                        pending.push((source.with_file_name(given), (copy, true)));
+                        pending.push((source.with_file_name(given), (copy, is_students)));
                     }
                     let text = links::rewrite(&text, &source, &path_map);
                     self.adapt_text(&path, text, &test_deps, &modules)?.into_bytes()
@@ -171,7 +172,11 @@ impl Handout {
             };
             // Renaming changes line lengths, so rustfmt would reformat these files.
             let is_test = self.lab_of(&path).is_some() && !is_students && path.ends_with("main.rs");
-            if is_test || path == Path::new(KIT_DIR).join(MR_TESTER).join("src/lib.rs") {
+            let is_harness = harnesses::has_file(&path) && path.ends_with("lib.rs");
+            if is_test
+                || is_harness
+                || path == Path::new(KIT_DIR).join(MR_TESTER).join("src/lib.rs")
+            {
                 items.push(settings::rustfmt_opt_out(&self.path_for_year(&path)));
             }
             items.push(Item { path: self.path_for_year(&path), contents, is_students, is_program });
@@ -180,13 +185,15 @@ impl Handout {
         listings::add_first_test_command(self, &mut items);
         let root = manifest::read(&kit.join("Cargo.toml"))?;
         let labs = Vec::from_iter(self.labs.iter().map(|lab| self.edition.package(lab)));
-        let members = self.workspace_members(&labs);
+        let mut members = self.workspace_members(&labs);
+        members.extend(harnesses::add_to_labs(&mut items)?);
         let contents =
             manifest_gen::for_workspace(root, &labs, &members, self.edition.year).into_bytes();
         let path = "Cargo.toml".into();
         items.push(Item { path, contents, is_students: false, is_program: false });
         items.push(settings::cargo_config(kit)?);
         items.push(settings::ignore_file());
+        items.extend(pins::package(&items)?);
         lints::silence_kit_warnings(&mut items)?;
         settings::remove_tempfile(&mut items);
         settings::disable_bin_tests(&mut items)?;
@@ -216,7 +223,14 @@ impl Handout {
         let facades = facades::crate_names().map(|name| format!("{}/{name}", facades::LABSTD_DIR));
         let stores = cluster_stores::is_included(self)
             .then(|| crate::cargo::cluster_stores::PACKAGE_DIR.to_owned());
-        labs.iter().cloned().chain(top).chain(kit).chain(facades).chain(stores).collect()
+        labs.iter()
+            .cloned()
+            .chain(top)
+            .chain(kit)
+            .chain(facades)
+            .chain(stores)
+            .chain([pins::PACKAGE_DIR.to_owned()])
+            .collect()
     }
 
     fn has_mr_apps(&self) -> bool {
@@ -295,7 +309,8 @@ impl Handout {
             [lab, ..] if item::is_student_test(flat) => self.has_lab(lab).then(|| (path(), true)),
             [lab, "scenarios", ..] => given(self.has_lab(lab)),
             [lab, "tests", ..] => {
-                given(self.has_lab(lab) && tests.iter().any(|folder| source.starts_with(folder)))
+                let is_listed = tests.iter().any(|folder| source.starts_with(folder));
+                given(self.has_lab(lab) && (is_listed || harnesses::has_file(flat)))
             }
             [lab, ..] => {
                 (!self.is_solved(lab) && self.is_from_reference(flat)).then(|| (path(), true))
@@ -353,8 +368,12 @@ impl Handout {
             true => facades::with_tester_import(&self.adapt_page(path, &text, modules)?),
             false => text,
         };
+        let has_unit_tests = harnesses::has_file(path) && !is_manifest;
+        let text = if has_unit_tests { strip::strip_source(&text) } else { text };
         let names = Translator { edition: self.edition, labs: &[lab] };
-        Ok(if is_manifest {
+        Ok(if is_manifest && harnesses::has_file(path) {
+            manifest_gen::without_tests(manifest::parse(path, &text)?)
+        } else if is_manifest {
             manifest_gen::for_lab(
                 manifest::parse(path, &names.translate(modules, &text))?,
                 test_deps,

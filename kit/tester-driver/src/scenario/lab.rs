@@ -68,10 +68,6 @@ pub trait Lab: Sized + 'static {
         Vec::new()
     }
 
-    /// Starts a cluster of [`Stage::servers`] servers on a new network. Keep the stage in the first
-    /// field, so that it is dropped first.
-    fn on(stage: Stage) -> Self;
-
     /// The clocks and the messages.
     fn stage(&self) -> &Stage;
 
@@ -82,11 +78,11 @@ pub trait Lab: Sized + 'static {
     fn states(&self) -> States;
 
     /// Begins a scenario in Rust, as the command `servers` does.
-    fn servers(context: &Context, servers: usize) -> Self {
-        let parties = PartyCounts { servers, clients: Self::CLIENTS };
-        let mut stage = Stage::new(context, parties, Arc::default());
-        stage.is_supplied = true;
-        start_cluster(stage)
+    fn servers(context: &Context, servers: usize) -> Self
+    where
+        Self: Start<Lab = Self>,
+    {
+        Self::start_lab(context, servers)
     }
 
     /// Returns a server, which must not be down.
@@ -157,10 +153,31 @@ pub trait Lab: Sized + 'static {
     }
 }
 
+/// Starts a [`Lab`] with the servers under test.
+///
+/// Most labs implement both traits for one type. A harness library does not know the servers under
+/// test, so it implements only [`Lab`], and its test program implements this trait.
+pub trait Start: 'static {
+    /// The lab that starts.
+    type Lab: Lab;
+
+    /// Starts a cluster of [`Stage::servers`] servers on a new network. Keep the stage in the first
+    /// field, so that it is dropped first.
+    fn on(stage: Stage) -> Self::Lab;
+
+    /// Creates a stage for this number of servers, and starts the lab on it.
+    fn start_lab(context: &Context, servers: usize) -> Self::Lab {
+        let parties = PartyCounts { servers, clients: Self::Lab::CLIENTS };
+        let mut stage = Stage::new(context, parties, Arc::default());
+        stage.is_supplied = true;
+        start_cluster(stage, Self::on)
+    }
+}
+
 /// Starts the cluster, and then stops all clocks. A constructor may need its clock.
-pub(super) fn start_cluster<L: Lab>(mut stage: Stage) -> L {
+pub(super) fn start_cluster<L: Lab>(mut stage: Stage, on: fn(Stage) -> L) -> L {
     stage.reply_rule = L::REPLY_RULE;
-    let lab = L::on(stage);
+    let lab = on(stage);
     // A call to a server that is down must fail within a command.
     lab.cluster().network().set_long_delays(false);
     lab.stage().parties.all().into_iter().for_each(clocks::stop);

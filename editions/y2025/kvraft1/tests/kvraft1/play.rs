@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use tester::clients::play::{Outcome, Parties, ServiceLab};
-use tester::scenario::{Command, Lab, Painter, Stage, States};
+use tester::scenario::{Command, Lab, Painter, Stage, Start, States};
 use tester::unstable::Shared;
 use tester::{Cluster, Net, Node};
 
@@ -20,6 +20,16 @@ pub(crate) struct Play {
     parties: Parties<Clerk>,
     /// The highest version of [`KEY`] that a client has read or written.
     known_version: Arc<Shared<u64>>,
+}
+
+impl Start for Play {
+    type Lab = Self;
+
+    fn on(stage: Stage) -> Self {
+        let h = harness(stage.context(), reference(), stage.servers(), Net::Reliable, None);
+        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
+        Play { stage, h, parties, known_version: Arc::default() }
+    }
 }
 
 impl Lab for Play {
@@ -64,12 +74,6 @@ impl Lab for Play {
         },
         Self::EXPECT_WAITING,
     ];
-
-    fn on(stage: Stage) -> Self {
-        let h = harness(stage.context(), reference(), stage.servers(), Net::Reliable, None);
-        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
-        Play { stage, h, parties, known_version: Arc::default() }
-    }
 
     fn stage(&self) -> &Stage {
         &self.stage

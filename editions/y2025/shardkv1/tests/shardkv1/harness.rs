@@ -1,6 +1,4 @@
-//! The test harness: replica groups, the configuration store and clerks on one network.
-//!
-//! Ported from `shardkv1/test.go` of MIT 6.5840, 2025 and 2026.
+//! The harness library in `tests/shardkv1-harness`, with the servers of this package.
 //!
 //! These tests need three crates of a student: `kvsrv1`, `rsm` below the groups, and
 //! `shardkv1` with these items:
@@ -29,275 +27,156 @@
 //!
 //! `MakeEnd` is `Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>`, and `store` leads to a
 //! `kvsrv1::KvServer`.
+//!
+//! The library has its own copy of `shardcfg`. So the types here wrap the library's, and convert
+//! each configuration. They dereference to the library's types for all other methods.
 
-mod breakpoint;
-mod controller;
-mod ctrler;
-mod load;
 mod nodes;
-mod puts;
-pub(crate) mod small;
-mod table;
 
-use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
-use labrt::sync::Mutex;
-use labrt::thread;
-use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
-use tester::faults::LateRequests;
-pub(crate) use tester::ms;
-use tester::unstable::{Links, Shared};
-use tester::versioned::{self, Client};
-use tester::{Amount, Cluster, Columns, Context, Helper, Net, Node, TestNetwork, ensure};
+use shardkv1::shardcfg::ShardConfig;
+use shardkv1_harness as library;
+pub(crate) use shardkv1_harness::*;
+use tester::{Context, Net};
 
-pub(crate) use controller::{Controller, PAUSE, Stopped, join_or_leave};
-pub(crate) use load::Load;
-pub(crate) use nodes::{KvClerk, MakeServer, Member, reference};
-pub(crate) use table::Table;
+pub(crate) use nodes::{reference, solution};
 
-/// The id of a group.
-pub(crate) type Gid = u64;
-
-/// How many groups join in the larger tests.
-pub(crate) const GROUPS: u64 = 8;
-
-/// The group with the server that stores the configurations.
-const STORE: Gid = 0;
-
-/// Returns how many servers a group has.
-fn servers() -> usize {
-    Amount::Servers.up_to(3)
+fn to_lab(config: &library::shardcfg::ShardConfig) -> ShardConfig {
+    ShardConfig { num: config.num, shards: config.shards, groups: config.groups.clone() }
 }
 
-/// Returns the start of the names of a group's servers.
-fn prefix(gid: Gid) -> String {
-    if gid == STORE { "config-store-".to_owned() } else { format!("server-{gid}-") }
+fn from_lab(config: &ShardConfig) -> library::shardcfg::ShardConfig {
+    let groups = config.groups.clone();
+    library::shardcfg::ShardConfig { num: config.num, shards: config.shards, groups }
 }
 
-/// Returns the group of a server.
-fn gid_of(server: &str) -> Option<Gid> {
-    server.split('-').nth(1)?.parse().ok()
+/// Derives the next configuration: the group joins if it is not present, and leaves otherwise.
+#[allow(dead_code, reason = "only some tests need it")]
+#[track_caller]
+pub(crate) fn join_or_leave(config: &mut ShardConfig, gid: Gid) {
+    let mut next = from_lab(config);
+    library::join_or_leave(&mut next, gid);
+    *config = to_lab(&next);
 }
-
-/// Returns the names of a group's servers.
-pub(crate) fn names(gid: Gid) -> Vec<String> {
-    (0..servers()).map(|i| format!("{}{i}", prefix(gid))).collect()
-}
-
-/// The servers of a group.
-type Group = Arc<Cluster<Box<dyn Node>>>;
-
-/// The network with its groups. The threads of a test share it.
-pub(crate) struct World {
-    context: Context,
-    test_network: TestNetwork,
-    late: LateRequests,
-    make: MakeServer,
-    max_raft_state: Option<usize>,
-    /// The groups that have servers, or `None` at the end of the test.
-    groups: Mutex<Option<BTreeMap<Gid, Group>>>,
-    /// The highest gid so far.
-    last_gid: AtomicU64,
-    /// The number of controllers so far.
-    controllers: AtomicU64,
-    /// The configurations whose newest group a controller has called, with evidence for reports.
-    carried_out: Shared<Vec<(String, ShardConfig)>>,
-}
-
-impl World {
-    /// The test.
-    pub(crate) fn context(&self) -> &Context {
-        &self.context
-    }
-
-    /// Returns a gid that no group has had.
-    pub(crate) fn new_gid(&self) -> Gid {
-        self.last_gid.fetch_add(1, Relaxed) + 1
-    }
-
-    /// Starts a new group.
-    pub(crate) fn start_group(&self, gid: Gid) {
-        self.start_group_of(gid, servers());
-    }
-
-    /// Starts a new group with this number of servers.
-    pub(crate) fn start_group_of(&self, gid: Gid, servers: usize) {
-        let (make, max_raft_state) = (self.make.clone(), self.max_raft_state);
-        let group = Cluster::on(&self.test_network, &prefix(gid), servers, move |setup| {
-            make.make(setup, Member { gid, max_raft_state })
-        });
-        match &mut *self.groups.lock() {
-            Some(groups) => _ = groups.insert(gid, Arc::new(group)),
-            None => thread::exit(),
-        }
-    }
-
-    /// Stops a group forever. Its storage is lost.
-    pub(crate) fn remove_group(&self, gid: Gid) {
-        let removed = self.groups.lock().as_mut().and_then(|groups| groups.remove(&gid));
-        drop(removed);
-    }
-
-    /// Returns the servers of a group.
-    pub(crate) fn group(&self, gid: Gid) -> Group {
-        let group = self.groups.lock().as_ref().and_then(|groups| groups.get(&gid).cloned());
-        group.unwrap_or_else(|| panic!("there is no group {gid}"))
-    }
-
-    /// Crashes all servers of a group.
-    pub(crate) fn shut_down(&self, gid: Gid) {
-        let group = self.group(gid);
-        (0..servers()).for_each(|i| group.crash(i));
-    }
-
-    /// Starts all servers of a group again.
-    pub(crate) fn start(&self, gid: Gid) {
-        let group = self.group(gid);
-        (0..servers()).for_each(|i| group.start(i));
-        group.connect_living();
-    }
-
-    /// From now on, this many of 1000 requests of clerks and controllers arrive again, up to
-    /// three seconds later.
-    pub(crate) fn repeat_requests(&self, per_mille: u64) {
-        self.late.set(per_mille);
-    }
-
-    /// Makes a new controller.
-    pub(crate) fn controller(self: &Arc<Self>) -> Arc<Controller> {
-        let number = self.controllers.fetch_add(1, Relaxed) + 1;
-        Controller::new(Arc::clone(self), number)
-    }
-
-    /// Creates the connections of a client or a controller.
-    fn links(&self) -> Links {
-        Links::with_late_requests(self.test_network.network(), &self.late)
-    }
-}
-
-/// The clerks of the service.
-pub(crate) type Clerks = versioned::Harness<Box<dyn Node>, KvClerk>;
 
 /// The service under test. Only the test's own thread has it.
-pub(crate) struct Harness {
-    clerks: Clerks,
-    /// The connections from all clerks to the groups.
-    clerk_links: Links,
-    world: Arc<World>,
-    first: Option<Arc<Controller>>,
-}
+pub(crate) struct Harness(library::Harness);
 
 impl Harness {
     /// Starts the server that stores the configurations, but no group.
     pub(crate) fn new(
         ctx: &Context,
-        make: MakeServer,
+        servers: MakeServer,
         net: Net,
         max_raft_state: Option<usize>,
     ) -> Self {
-        ctx.set_columns(Columns::Operations);
-        ctx.report().set_shard_of(key2shard);
-        let test_network = TestNetwork::new(ctx, net);
-        let store = Cluster::on(&test_network, &prefix(STORE), 1, |_| nodes::store());
-        let world = Arc::new(World {
-            context: ctx.clone(),
-            test_network,
-            late: LateRequests::in_order(),
-            make,
-            max_raft_state,
-            groups: Mutex::new(Some(BTreeMap::new())),
-            last_gid: AtomicU64::new(GID_1),
-            controllers: AtomicU64::new(0),
-            carried_out: Shared::default(),
-        });
-        let clerk_links = world.links();
-        let links = clerk_links.clone();
-        let clerks = versioned::Harness::new(store, move |mut ends| {
-            nodes::clerk(ends.pop().expect("there is one store"), links.make_end())
-        });
-        Harness { clerks, clerk_links, world, first: None }
+        let solution = Solution { servers, ..solution() };
+        Harness(library::Harness::new(ctx, solution, net, max_raft_state))
     }
 
     /// Starts the service with the first group, which has all shards.
     pub(crate) fn with_group_1(
         ctx: &Context,
-        make: MakeServer,
+        servers: MakeServer,
         net: Net,
         max_raft_state: Option<usize>,
     ) -> Self {
-        let mut h = Self::new(ctx, make, net, max_raft_state);
-        let controller = h.controller();
-        h.start_group(GID_1);
-        let mut first = ShardConfig::default();
-        assert!(first.join_balance(&[(GID_1, names(GID_1))].into()), "group {GID_1} cannot join");
-        controller.init_config(&first);
-        h.first = Some(controller);
-        h
+        let solution = Solution { servers, ..solution() };
+        Harness(library::Harness::with_group_1(ctx, solution, net, max_raft_state))
     }
 
-    /// The controller that has stored the first configuration. As in Go, part 5A has no other, so
-    /// it may remember what it has stored.
+    /// Returns the controller that has stored the first configuration.
     pub(crate) fn first_controller(&self) -> Arc<Controller> {
-        self.first.clone().expect("the test has begun with `with_group_1`")
+        Arc::new(Controller(self.0.first_controller()))
     }
 
-    /// The clerks of the service.
-    pub(crate) fn clerks(&self) -> &Clerks {
-        &self.clerks
+    /// Makes a new controller.
+    pub(crate) fn controller(&self) -> Arc<Controller> {
+        self.world().controller()
     }
 
-    /// Makes a clerk. Its calls are in the history, as the calls of client `number`.
-    pub(crate) fn client(&self, number: usize) -> Client<KvClerk> {
-        let mut client = self.clerks.make_clerk([0]);
-        client.record_as(number);
-        client
-    }
-
-    /// Connects all clerks to the groups, or cuts them off. Controllers are not affected.
-    pub(crate) fn connect_clerks(&self, connected: bool) {
-        self.clerk_links.open_all(connected);
-    }
-
-    /// The world, for other threads.
+    /// Returns the world, for other threads.
     pub(crate) fn world(&self) -> Arc<World> {
-        Arc::clone(&self.world)
+        Arc::new(World(self.0.world()))
+    }
+}
+
+/// The network with its groups. The threads of a test share it.
+pub(crate) struct World(Arc<library::World>);
+
+impl World {
+    /// Makes a new controller.
+    pub(crate) fn controller(&self) -> Arc<Controller> {
+        Arc::new(Controller(self.0.controller()))
+    }
+}
+
+/// A controller, and the changes that a test lets it make.
+pub(crate) struct Controller(Arc<library::Controller>);
+
+#[allow(dead_code, reason = "only some tests need each method")]
+impl Controller {
+    /// Stores the first configuration.
+    pub(crate) fn init_config(&self, first: &ShardConfig) {
+        self.0.init_config(&from_lab(first));
     }
 
-    /// Shuts a group down, and reads each key with a new clerk. The keys of this group must
-    /// not be read before the group is up again. Returns how many keys were read before.
+    /// Completes a change that another controller has begun.
+    pub(crate) fn init(&self) {
+        self.0.init();
+    }
+
+    /// Returns the current configuration.
+    pub(crate) fn query(&self) -> ShardConfig {
+        to_lab(&self.0.query())
+    }
+
+    /// Changes the configuration.
+    pub(crate) fn change_to(&self, new: &ShardConfig) {
+        self.0.change_to(&from_lab(new));
+    }
+
+    /// Runs `work` on another thread, and stops it after this number of calls.
     #[track_caller]
-    pub(crate) fn check_shut_down(&self, gid: Gid, table: &Table) -> usize {
-        self.shut_down(gid);
-        let (early, readers) = table.read_with_new_clerks(self);
-        ensure!(
-            early < table::KEYS,
-            Violation { found: early },
-            "all {early} gets have returned while group {gid} is down, but those for its shards \
-             must wait"
-        );
-        self.start(gid);
-        readers.into_iter().for_each(Helper::join);
-        early
+    pub(crate) fn stop_after(
+        self: &Arc<Self>,
+        calls: u64,
+        work: impl FnOnce(&Controller) + Send + 'static,
+    ) -> Option<Stopped> {
+        let controller = Arc::clone(self);
+        self.0.stop_after(calls, move |_| work(&controller))
+    }
+
+    /// Returns the controller itself, for calls whose result matters.
+    pub(crate) fn ctrler(&self) -> &shardkv1::ShardCtrler {
+        tester::unstable::processes::needs_threads("it needs the results of the controller");
+        let ctrler: &dyn std::any::Any = self.0.ctrler();
+        &ctrler.downcast_ref::<nodes::OwnCtrler>().expect("there is no process").0
     }
 }
 
-impl std::ops::Deref for Harness {
-    type Target = Arc<World>;
+impl Deref for Harness {
+    type Target = library::Harness;
 
-    fn deref(&self) -> &Arc<World> {
-        &self.world
+    fn deref(&self) -> &library::Harness {
+        &self.0
     }
 }
 
-impl Drop for Harness {
-    /// Closes the network, and stops all groups.
-    fn drop(&mut self) {
-        if !(thread::panicking() && labrt::clock() == labrt::Clock::Virtual) {
-            self.world.test_network.close();
-            let groups = self.world.groups.lock().take();
-            drop(groups);
-        }
+impl Deref for World {
+    type Target = library::World;
+
+    fn deref(&self) -> &library::World {
+        &self.0
+    }
+}
+
+impl Deref for Controller {
+    type Target = library::Controller;
+
+    fn deref(&self) -> &library::Controller {
+        &self.0
     }
 }

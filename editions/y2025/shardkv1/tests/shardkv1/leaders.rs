@@ -1,43 +1,14 @@
 //! Tests of leaders that are cut off from their group or from their clients.
 
-use std::sync::Arc;
+use shardkv1_harness::torture::leaders;
 
-use labrt::thread::sleep;
-use shardkv1::shardcfg::{GID_1, ShardConfig, key2shard};
-use tester::clients::{
-    RandomCalls, Store, Unanswered, WaitingCalls, check_dead_server, check_outages,
-    check_reads_at_old_leaders, parties,
-};
-use tester::faults::{Faults, Kind, Parties, SaveAlarm};
-use tester::versioned::{check_certain_results, check_unusual_arguments};
-use tester::{Amount, Net};
+use crate::harness::solution;
 
-use crate::harness::{Gid, Harness, Load, World, ms, names, reference};
-use crate::sweeps::{KEY, give_shard};
-
-/// How many leaders are cut off.
-const ROUNDS: usize = 10;
-
-/// A leader is cut off just after a server has saved an operation. The leader cannot reply,
-/// but the next leader may complete the operation. When the old leader is connected again, it
-/// rejects the request, and the clerk must know that its put may have taken effect.
 #[test]
 fn deposed_leaders_X() {
     tester::test("Test: leaders are cut off from their group", |ctx| {
         ctx.checks_rules("shardkv1:9 kvraft1:4");
-        let saves = SaveAlarm::new();
-        let h = Harness::with_group_1(ctx, saves.watch(reference()), Net::Reliable, None);
-        let load = Load::start(&h, 5);
-        let group = h.group(GID_1);
-        for _ in 0..ROUNDS {
-            saves.wait_for_save(labrt::rng().between(10, 20), ms(2000));
-            if let Some(leader) = group.leader() {
-                group.disconnect(leader);
-            }
-            sleep(ms(1000));
-            group.connect_living();
-        }
-        load.stop();
+        leaders::deposed_leaders(ctx, solution());
     });
 }
 
@@ -45,9 +16,7 @@ fn deposed_leaders_X() {
 fn stale_reads_X() {
     tester::test("Test: reads at leaders that have been replaced", |ctx| {
         ctx.checks_rules("shardkv1:17");
-        Faults::new(ctx);
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        check_reads_at_old_leaders(&h.group(GID_1), || h.clerks().make_clerk([0]));
+        leaders::stale_reads(ctx, solution());
     });
 }
 
@@ -55,17 +24,7 @@ fn stale_reads_X() {
 fn certain_results_X() {
     tester::test("Test: a result that is certain does not become Maybe", |ctx| {
         ctx.checks_rules("shardkv1:18");
-        ctx.report().asks_more(tester::unstable::ONE_SERVER_RULE);
-        Faults::new(ctx);
-        let h = Harness::new(ctx, reference(), Net::Reliable, None);
-        h.start_group_of(GID_1, 1);
-        let mut first = ShardConfig::default();
-        assert!(
-            first.join_balance(&[(GID_1, names(GID_1)[..1].to_vec())].into()),
-            "the group cannot join"
-        );
-        h.controller().init_config(&first);
-        check_certain_results(&h.group(GID_1), &h.client(0));
+        leaders::certain_results(ctx, solution());
     });
 }
 
@@ -73,8 +32,7 @@ fn certain_results_X() {
 fn unusual_arguments_X() {
     tester::test("Test: empty strings, versions that do not exist yet", |ctx| {
         ctx.checks_rules("kvraft1:11");
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        check_unusual_arguments(&h.client(0));
+        leaders::unusual_arguments(ctx, solution());
     });
 }
 
@@ -82,39 +40,7 @@ fn unusual_arguments_X() {
 fn waiting_calls_X() {
     tester::test("Test: another command gets the index of a waiting call", |ctx| {
         ctx.checks_rules("shardkv1:2,7,14 rsm:3");
-        Faults::new(ctx);
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        let gids = [GID_1, h.new_gid()];
-        h.start_group(gids[1]);
-        h.first_controller().join(gids[1]);
-        let config = h.controller().query();
-        let moving = key2shard(KEY);
-        let mut owner = usize::from(config.shards[moving] == gids[1]);
-        let groups = gids.map(|gid| h.group(gid));
-        let shards = config.shards;
-        let [rival, second_rival] = [h.client(1), h.client(2)].map(|rival| {
-            move |g: usize, text: &str| {
-                let stays = |shard| shard != moving && shards[shard] == gids[g];
-                let mut keys = (0..).map(|number| format!("{text} {number}"));
-                let key = keys.find(|key| stays(key2shard(key)));
-                rival.create(&key.expect("each group has several shards"), "b");
-            }
-        });
-        let mut scene = WaitingCalls::new(groups.iter().map(|group| &**group), rival);
-        scene.add_second_rival(second_rival);
-        let client = h.client(0);
-        client.create(KEY, "first");
-        scene.check_writes(client, &[Store::create]);
-        scene.check("a handover and a read", |_| {
-            owner = 1 - owner;
-            let world = h.world();
-            // A new client does not know the old owner.
-            let reader = h.client(0);
-            move || {
-                hand_over(&world, gids[owner]);
-                reader.read(KEY);
-            }
-        });
+        leaders::waiting_calls(ctx, solution());
     });
 }
 
@@ -122,68 +48,22 @@ fn waiting_calls_X() {
 fn group_outage_X() {
     tester::test("Test: clients wait through a long outage", |ctx| {
         ctx.checks_rules("shardkv1:17,18,14 kvraft1:3");
-        Faults::new(ctx);
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        check_outages(&h.group(GID_1), || h.clerks().make_clerk([0]), &[Store::create]);
+        leaders::group_outage(ctx, solution());
     });
 }
 
-/// A leader is cut off while a shard leaves its group and returns. Then it gets the retry of a put
-/// that the other group has executed. The history must be linearizable.
 #[test]
 fn stale_server_X() {
     tester::test("Test: a retry reaches a server that has missed two moves", |ctx| {
         ctx.checks_rules("shardkv1:3,9,14 kvraft1:4");
-        Amount::Servers.need(3);
-        let faults = Faults::new(ctx);
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        let other = h.new_gid();
-        h.start_group(other);
-        let writer = h.client(0);
-        writer.read(KEY);
-        let home = h.group(GID_1);
-        let stale = home.leader().unwrap_or(0);
-        let stale_id = Parties::from(home.server_id(stale));
-        home.disconnect(stale);
-        faults.set([Kind::Deaf.of(stale_id)]);
-        hand_over(&h.world(), other);
-        writer.create(KEY, "first");
-        let put = Unanswered::start(&[&h.group(other)], move || _ = writer.put(KEY, "second", 1));
-        h.connect_clerks(false);
-        // A reply that is on its way must still get lost.
-        sleep(ms(500));
-        faults.set([Kind::Deaf.of(stale_id)]);
-        hand_over(&h.world(), GID_1);
-
-        faults.set([Kind::Deaf.of(parties(&home) & !stale_id).against(Parties::CLIENTS)]);
-        h.connect_clerks(true);
-        sleep(ms(4000));
-        home.connect(stale);
-        put.finish();
-        h.client(1).read(KEY);
+        leaders::stale_server(ctx, solution());
     });
-}
-
-/// Gives the shard of [`KEY`] to a group, and waits until the change is complete.
-fn hand_over(world: &Arc<World>, gid: Gid) {
-    let num = give_shard(world, gid);
-    // A controller may give up, and leave its change to the next one.
-    while world.controller().query().num < num {
-        sleep(ms(100));
-        world.controller().init();
-    }
 }
 
 #[test]
 fn dead_server_X() {
     tester::test("Test: one server stays down", |ctx| {
         ctx.checks_rules("shardkv1:14");
-        let h = Harness::with_group_1(ctx, reference(), Net::Reliable, None);
-        check_dead_server(&h.group(GID_1), || h.clerks().make_clerk([0]), &[]);
-        // The controller's calls must find the leader too: freeze and delete, and then install.
-        let controller = h.first_controller();
-        let gid = h.new_gid();
-        controller.join_or_fail([gid]);
-        controller.leave_or_fail([gid]);
+        leaders::dead_server(ctx, solution());
     });
 }

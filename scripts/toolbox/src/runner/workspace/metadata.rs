@@ -41,6 +41,7 @@ struct Package {
 struct Dependency {
     name: String,
     path: Option<PathBuf>,
+    kind: Option<String>,
 }
 
 #[derive(Debug, Deserialize, PartialEq)]
@@ -165,7 +166,10 @@ impl Metadata {
         while let Some(manifest) = folders.get(next).map(|folder| folder.join("Cargo.toml")) {
             next += 1;
             let package = self.packages.iter().find(|it| it.manifest_path == manifest);
-            for path in package.iter().flat_map(|it| &it.dependencies).flat_map(|it| &it.path) {
+            // For example, the tests of rsm do not build the harness of Raft.
+            let is_built = |it: &&Dependency| next == 1 || it.kind.as_deref() != Some("dev");
+            let built = package.iter().flat_map(|it| &it.dependencies).filter(is_built);
+            for path in built.flat_map(|it| &it.path) {
                 if !folders.contains(path) && !kit.iter().any(|it| path.starts_with(it)) {
                     folders.push(path.clone());
                 }

@@ -1,28 +1,24 @@
-//! Servers and clerks in the form that the tester needs.
+//! Servers, clerks and controllers in the form that the harness needs.
 
 use std::sync::Arc;
 
-use kvsrv1::KvClerk as _;
+use kvsrv1::{KvClerk as _, KvError};
 use labrpc::ClientEnd;
+use labrpc::codec::decode;
 use shardkv1::shardgrp::KvServer;
 use shardkv1::{Clerk, ShardCtrler};
+use shardkv1_harness::shardcfg::ShardConfig;
+use shardkv1_harness::{Ctrler, Gid, KvClerk, MakeEnd, MakeServer, Member, Solution};
 use tester::{Factory, Node, Setup};
 
-use super::Gid;
+use super::{from_lab, to_lab};
 
-/// Returns the end to the server with this name.
-pub(super) type MakeEnd = Arc<dyn Fn(&str) -> ClientEnd + Send + Sync>;
-
-/// What a server of a group needs in addition to its [`Setup`].
-pub(crate) struct Member {
-    /// The id of the server's group.
-    pub(crate) gid: Gid,
-    /// The size in bytes above which the server trims its log.
-    pub(crate) max_raft_state: Option<usize>,
+/// Makes the servers, clerks and controllers of this crate.
+pub(crate) fn solution() -> Solution {
+    let is_wrong_version =
+        |reply: &[u8]| matches!(decode(reply), Ok(Err::<(), _>(KvError::WrongVersion)));
+    Solution { servers: reference(), store, clerk, controller, is_wrong_version }
 }
-
-/// Makes the servers of the groups.
-pub(crate) type MakeServer = Factory<Box<dyn Node>, Member>;
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
@@ -49,22 +45,48 @@ tester::node! {
 
 tester::portable! {
     /// Makes the server that stores the configurations.
-    pub(super) fn store() -> Box<dyn Node> {
+    fn store() -> Box<dyn Node> {
         Box::new(StoreNode(kvsrv1::KvServer::make()))
     }
 }
 
 tester::versioned_clerk! {
     /// A clerk of this crate, with the tester's trait.
-    struct OwnClerk(Clerk) with kvsrv1::KvError;
+    struct OwnClerk(Clerk) with KvError;
 }
-
-/// A clerk, perhaps in another process.
-pub(crate) type KvClerk = Box<dyn tester::versioned::Clerk>;
 
 tester::portable! {
     /// Makes a clerk. `store` leads to the server with the configurations.
-    pub(super) fn clerk(store: ClientEnd, make_end: MakeEnd) -> KvClerk {
+    fn clerk(store: ClientEnd, make_end: MakeEnd) -> KvClerk {
         Box::new(OwnClerk(Clerk::new(ShardCtrler::new(store, Arc::clone(&make_end)), make_end)))
+    }
+}
+
+/// A controller of this crate, with the harness's trait.
+pub(super) struct OwnCtrler(pub(super) ShardCtrler);
+
+#[allow(clippy::let_unit_value, reason = "a student's methods may return nothing")]
+impl Ctrler for OwnCtrler {
+    fn init_config(&self, first: &ShardConfig) {
+        _ = self.0.init_config(&to_lab(first));
+    }
+
+    fn init_controller(&self) {
+        _ = self.0.init_controller();
+    }
+
+    fn query(&self) -> ShardConfig {
+        from_lab(&self.0.query())
+    }
+
+    fn change_config_to(&self, new: &ShardConfig) {
+        _ = self.0.change_config_to(&to_lab(new));
+    }
+}
+
+tester::portable! {
+    /// Makes a controller. `store` leads to the server with the configurations.
+    fn controller(store: ClientEnd, make_end: MakeEnd) -> Box<dyn Ctrler> {
+        Box::new(OwnCtrler(ShardCtrler::new(store, make_end)))
     }
 }
