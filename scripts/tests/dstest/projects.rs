@@ -136,3 +136,30 @@ fn features_choose_tests() {
     let output = dstest("-n 1 --seed-start 101 --all-features alone");
     output.assert(1, &["cargo test --all-features -p votes --test alone"]);
 }
+
+/// One command for both labs would give Raft's dependency the feature that only kvraft asks for.
+#[test]
+fn each_lab_has_the_features_of_its_own_cargo_test() {
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("two-labs");
+    let test =
+        |expected| format!("#[test]\nfn same_X() {{ assert_eq!(kit::HAS_MORE, {expected}); }}");
+    let lab = |name, features| {
+        format!(
+            "package.name = '{name}'\ndependencies.kit = {{ path = '../kit', features = {features} }}"
+        )
+    };
+    let files = [
+        ("Cargo.toml", "workspace = { members = ['raft', 'kvraft'], resolver = '3' }"),
+        ("kit/Cargo.toml", "package.name = 'kit'\nfeatures.more = []"),
+        ("kit/src/lib.rs", "pub const HAS_MORE: bool = cfg!(feature = \"more\");"),
+        ("raft/Cargo.toml", &lab("raft", "[]")),
+        ("raft/tests/raft.rs", &test(false)),
+        ("kvraft/Cargo.toml", &lab("kvraft", "['more']")),
+        ("kvraft/tests/kvraft.rs", &test(true)),
+    ];
+    write_if_changed(&folder, &files);
+    let sandbox = Sandbox::new();
+    let mut dstest = sandbox.bare_command("-n 1 same_X --manifest-path");
+    dstest.arg(folder.join("Cargo.toml")).env("CARGO_TARGET_DIR", folder.join("target"));
+    ChildOutput::new(dstest.output().unwrap()).assert(0, &["2 runs, 0 failed"]);
+}

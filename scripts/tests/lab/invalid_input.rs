@@ -38,3 +38,30 @@ fn submit_rejects_a_file_name_with_the_wrong_case() {
     assert_eq!(output.status.code(), Some(2), "{stderr}");
     assert!(stderr.contains("Common.rs must have the name"), "{stderr}");
 }
+
+/// Nothing in this workspace compiles, so the messages come from the manifests.
+#[test]
+fn submit_and_status_name_a_forbidden_crate() {
+    let folder = tempfile::tempdir().unwrap();
+    let record = r#"{"year": 2024, "labs": ["kvsrv"], "with_solution": [], "kit": {}}"#;
+    let manifest = "package.name = 'kvsrv'\n[dependencies]\nparking-lot = '0.12'\n\
+                    iter-tools = '1'\nunused = '1'\n[dev-dependencies]\nfor_tests = '1'";
+    for (name, text) in [
+        (".handout.json", record),
+        ("Cargo.toml", "[workspace]"),
+        ("kit/originals/kvsrv.toml", "[dependencies]\nparking_lot.workspace = true"),
+        ("kvsrv/Cargo.toml", manifest),
+        ("kvsrv/src/lib.rs", "use {for_tests::A, iter_tools::B, parking_lot::C}; mod unused_d {}"),
+    ] {
+        handout::checkout::write(&folder.path().join(name), text.as_bytes(), false).unwrap();
+    }
+    for (arguments, status) in [("submit 2", 2), ("status", 0)] {
+        let mut lab = std::process::Command::new(env!("CARGO_BIN_EXE_lab"));
+        lab.args(arguments.split(' ')).env("SCRIPTS_WORKSPACE", folder.path());
+        let output = lab.output().unwrap();
+        let stderr = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(status), "{stderr}");
+        assert_eq!(stderr.matches("cargo remove").count(), 1, "{stderr}");
+        assert!(stderr.contains("`cargo remove -p kvsrv iter-tools`"), "{stderr}");
+    }
+}

@@ -203,6 +203,21 @@ fn a_solution_with_other_files_than_its_skeleton_gets_fixes() {
     assert!(text.contains(notice) && !text.contains("ADDRESS"), "{text}");
 }
 
+fn remove_crates(workspace: &Workspace, names: &str) {
+    let mut cargo = Command::new(env!("CARGO"));
+    cargo.args(["remove", "--offline", "--quiet", "-p", "raft"]).args(names.split(' '));
+    assert!(cargo.current_dir(workspace.root()).status().unwrap().success());
+}
+
+#[test]
+fn cargo_remove_leaves_the_top_manifest_alone() {
+    for options in ["--lab raft", "--year 2026"] {
+        let workspace = Workspace::new(options);
+        remove_crates(&workspace, "bytes crossbeam-channel lazy_static log parking_lot rand");
+        assert_eq!(workspace.git("diff --name-only"), "Cargo.lock\nraft/Cargo.toml\n", "{options}");
+    }
+}
+
 #[test]
 fn an_update_undoes_what_tools_did_to_the_top_manifest() {
     let workspace = Workspace::new("--lab raft");
@@ -220,9 +235,11 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
             workspace.git("init");
             set_old_text(&workspace, copy, &older);
         }
-        let mut cargo = Command::new(env!("CARGO"));
-        cargo.args(["remove", "--offline", "--quiet", "-p", "raft", "lazy_static"]);
-        assert!(cargo.current_dir(workspace.root()).status().unwrap().success());
+        // An older workspace has no package that keeps these lines.
+        let pins = workspace.read("kit/pins/Cargo.toml");
+        workspace.write("kit/pins/Cargo.toml", pins.split_once("[target").unwrap().0);
+        remove_crates(&workspace, "lazy_static");
+        workspace.write("kit/pins/Cargo.toml", &pins);
         let pruned = workspace.read("Cargo.toml");
         assert!(
             !pruned.contains("\nlazy-static = ") && !pruned.contains("\nwinnow = "),

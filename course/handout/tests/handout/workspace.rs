@@ -58,6 +58,22 @@ fn a_workspace_has_the_tools_but_no_maintainer_files() {
 }
 
 #[test]
+fn no_harness_library_depends_on_a_lab() {
+    let workspace = Workspace::new("--year 2026");
+    for library in ["raft-harness", "shardkv1-harness"] {
+        let mut cargo = std::process::Command::new(env!("CARGO"));
+        cargo.args(["tree", "--offline", "--prefix=none", "-p", library]);
+        let tree = cargo.current_dir(workspace.root()).output().unwrap().stdout;
+        let tree = String::from_utf8(tree).unwrap();
+        let packages = Vec::from_iter(tree.lines().flat_map(|line| line.split(' ').next()));
+        assert!(packages.contains(&"tester"), "{tree}");
+        assert!(packages.iter().all(|it| catalog::course::Lab::of(it).is_none()), "{tree}");
+    }
+    // With the student's file, the library would have code that the grader has not restricted.
+    assert!(!workspace.read("shardkv1/tests/shardkv1-harness/lib.rs").contains("#[path"));
+}
+
+#[test]
 fn a_workspace_has_the_stores_of_its_labs() {
     let old = Workspace::new("--year 2020");
     assert!(old.read("kit/stores/src/shardkv.rs").contains("use shardmaster::ShardMaster;"));
