@@ -23,7 +23,7 @@ const SOLUTION_DIRS: [&str; 10] = [
 const EDITION_DIRS: [&str; 2] = ["editions/y2015", "editions/y2025"];
 
 /// Files that the course provides to students, so their code is not a leak.
-const PROVIDED_FILES: [&str; 7] = [
+const PROVIDED_FILES: [&str; 8] = [
     "diskv/src/disk.rs",
     "mapreduce/src/bin/mrsequential.rs",
     "mapreduce-library/src/master.rs",
@@ -31,6 +31,7 @@ const PROVIDED_FILES: [&str; 7] = [
     "mapreduce-library/src/split.rs",
     "mapreduce-library/src/worker.rs",
     "shardkv1/src/shardcfg.rs",
+    "shardkv1-harness/shardcfg.rs",
 ];
 
 /// Functions and types that a skeleton provides, and that its solution keeps.
