@@ -427,6 +427,21 @@ fn a_history_that_is_only_partly_text_is_an_error() {
 }
 
 #[test]
+fn the_argument_of_a_read_is_never_ignored() {
+    for (argument, found) in
+        [("\"x\"", "\"a\""), ("\"x\"", "[\"y\" \"x\"]"), ("[\"x\" 1]", "[\"x\" 2]")]
+    {
+        let dir = TestDir::new(&format!(
+            "0 :invoke :put [\"x\" \"a\"]\n0 :ok :put [\"x\" \"a\"]\n\
+             0 :invoke :get {argument}\n0 :ok :get {found}"
+        ));
+        let output = dir.run(&["--model", "register", "history"]);
+        assert_eq!(output.status.code(), Some(2), "{found}");
+        assert!(utf8(output.stderr).contains("history:3: this :get has the argument "), "{found}");
+    }
+}
+
+#[test]
 fn a_verdict_does_not_rest_on_guessed_keys() {
     let history = |invoked: &str, found: &str| {
         TestDir::new(&format!(

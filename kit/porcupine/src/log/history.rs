@@ -209,6 +209,16 @@ impl<'a> History<'a> {
                      :{name} of {key}"
                 )));
             }
+            // Knossos copies the result of a read into its call. Any other value may be its key.
+            let is_result = value == end_value && (key.is_some() || end_key.is_none());
+            let is_empty =
+                *value == Value::Nil || matches!(value, Value::Text(it) if it.is_empty());
+            if is_read && !is_empty && !is_result && key != Some(value) {
+                return Err(event.error(format!(
+                    "this :{name} has the argument {value}: put a key into the field :key, and \
+                     invoke a read with the value nil"
+                )));
+            }
             key = key.or(end_key);
             if *value == Value::Nil {
                 value = end_value;
