@@ -128,12 +128,16 @@ impl DataDir {
 
     /// Returns the stored size. For a new directory, takes it from the options and stores it.
     pub(crate) fn load_or_init_size(&self, lab: &Lab, options: &Options) -> Result<ClusterSize> {
-        let size = self.checked_size(lab, options)?.unwrap_or(ClusterSize {
+        let stored = self.checked_size(lab, options)?;
+        let size = stored.unwrap_or(ClusterSize {
             group_size: options.servers.unwrap_or(3),
             groups: lab.sharding.as_ref().map_or(0, |_| options.groups.unwrap_or(3)),
         });
         if !self.0.join("cluster").exists() {
             self.write_size(lab, size)?;
+        }
+        if stored.is_none() {
+            printing::error_line!("created an empty cluster in {}", self.0.display());
         }
         Ok(size)
     }

@@ -58,6 +58,14 @@ pub(crate) fn run(lab: &'static Lab, options: Options) -> Result<()> {
         return printing::to_stdout(recover::run(lab, &options, folders)?).map_err(Error::msg);
     }
     let target = if options.peers.is_empty() {
+        // In a new store, these could only give the impression that data is lost.
+        if let Some(Task::Run(
+            Command::Get { .. } | Command::Leave { .. } | Command::Replace { .. },
+        )) = options.task
+            && dir.read_size()?.is_none()
+        {
+            bail!("{} has no cluster: check --data, or create one with `start`", dir.0.display());
+        }
         match lock_or_connect(lab, &options, &dir)? {
             DirState::Running(supervisor) => CommandTarget::Remote(supervisor),
             DirState::Idle(lock) => return run_in_idle_dir(lab, &options, lock),

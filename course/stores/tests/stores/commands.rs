@@ -21,6 +21,18 @@ fn a_script_runs_until_its_first_error_and_the_data_stays() {
 }
 
 #[test]
+fn a_get_creates_no_store_and_a_put_says_that_it_does() {
+    let store = Store::new(KVRAFT);
+    assert!(store.error("get k").contains(" has no cluster: "));
+    assert_eq!(store.path("").read_dir().unwrap().count(), 0);
+    for is_new in [true, false] {
+        let output = store.command("put k v --servers 1").output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(output.stderr.starts_with(b"created an empty cluster in "), is_new);
+    }
+}
+
+#[test]
 fn a_majority_serves_and_a_minority_does_not() {
     let store = Store::new(KVRAFT);
     store.ok("start");
