@@ -5,6 +5,7 @@ extern crate labstd as std;
 mod chapters;
 mod debug;
 mod from_go;
+mod mrsequential;
 mod service_macro;
 
 /// Checks that `source` contains each Rust example of a page, and returns how many there are.
