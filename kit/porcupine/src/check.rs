@@ -38,10 +38,6 @@ impl Limits {
     /// because a check with these limits has the same verdict in every run.
     pub const REPLAYABLE: Limits =
         Limits { steps: Some(4_000_000), bytes: Some(200_000_000), time: None };
-
-    /// One second, as in the course, and 1 GB.
-    pub const ONE_SECOND: Limits =
-        Limits { steps: None, bytes: Some(1_000_000_000), time: Some(Duration::from_secs(1)) };
 }
 
 /// Checks a history. Stops at the first partition that is not linearizable.

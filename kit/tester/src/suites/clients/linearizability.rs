@@ -17,6 +17,11 @@ use crate::{CheckResult, Context};
 
 const FAILURE_MESSAGE: &str = "history is not linearizable";
 
+/// Clients complete far more operations in real time. This many steps take a few seconds; the
+/// course allows one.
+const REAL_TIME_LIMITS: Limits =
+    Limits { steps: Some(10_000_000), bytes: Some(1_000_000_000), time: None };
+
 /// Registers a check that runs after the run, unless the run has failed. Further calls for the same
 /// history do nothing. After any failure, the bundle contains the history and its page.
 pub(super) fn check_at_end<R: Calls>(context: &Context, history: &Arc<History<R>>) {
@@ -53,12 +58,12 @@ struct HistoryChecker<R: Calls> {
 }
 
 impl<R: Calls> HistoryChecker<R> {
-    /// Returns the limits of the check. In virtual time they ignore the machine's speed, because a
-    /// seed must always give the same verdict.
+    /// Returns the limits of the check. They have no time, because a history must get the same
+    /// verdict on a busy machine.
     fn limits(&self) -> Limits {
         match self.clock {
             Clock::Virtual => Limits::REPLAYABLE,
-            Clock::Real => Limits::ONE_SECOND,
+            Clock::Real => REAL_TIME_LIMITS,
         }
     }
 
@@ -76,10 +81,7 @@ impl<R: Calls> HistoryChecker<R> {
                 CheckResult::Failed(FAILURE_MESSAGE.to_owned())
             }
             Verdict::Illegal => {
-                // Finding the operation takes longer than finding the verdict.
-                let mut limits = self.limits();
-                limits.time = limits.time.map(|time| 10 * time);
-                let CheckedPage { html, reason, operations, writes } = self.page(limits);
+                let CheckedPage { html, reason, operations, writes } = self.page(self.limits());
                 finding.writes = writes;
                 finding.operations = first_violations(operations);
                 finding.key = finding.operations.first().and_then(|first| first.key.clone());
