@@ -118,6 +118,16 @@ Examples:
   scripts/handout --update ../labs --lab kvraft
   scripts/handout --list --year 2020
 
+What --update does:
+  a provided file   is replaced; the update stops if somebody has edited it
+  an unedited lab   gets the fixes of its skeleton
+  an edited lab     keeps all its sources, also for an edit in a stash, in
+                    another worktree or on another branch
+  README.md         gets the new text, merged with your edits
+  your own file     stays; the update stops if a new file needs its path
+  your own package  is listed in Cargo.toml, and is a lab for `lab update`
+Each replaced file is saved in .lab-update.
+
 Exit status: 0 if the workspace is complete, 2 after an error.";
 
 #[cfg(test)]

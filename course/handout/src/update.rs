@@ -26,6 +26,7 @@
 //! | `from_class` | the command `lab update`, which is also `handout --update --from` |
 //! | `address`, `login`, `history` | the address of the class's repository, its clone, and its files |
 //! | `repository`, `commits` | the student's stashes, branches and worktrees; reading commits |
+//! | `state_dir` | the private folder `.lab-update` |
 //! | `missing_files` | refuses a class's commit that would not build |
 //! | `edited_provided` | finds the edits of provided files that `handout --update` refuses |
 //! | `readme`, `root_manifest`, `own_packages` | merge the README and the top `Cargo.toml` |
@@ -49,6 +50,7 @@ mod repository;
 mod retired;
 mod root_manifest;
 mod source;
+mod state_dir;
 
 use std::collections::BTreeSet;
 use std::path::Path;

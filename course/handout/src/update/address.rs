@@ -66,6 +66,10 @@ impl Address {
         SCHEMES_WITH_TOKENS.contains(&scheme).then_some(Login { scheme, name, password, location })
     }
 
+    pub(super) fn has_query(&self) -> bool {
+        self.0.split_once("://").is_some_and(|(_, rest)| rest.contains('?'))
+    }
+
     pub(super) fn is_workspace(&self, workspace: &Path) -> bool {
         repository(&self.0, workspace) == workspace
     }
@@ -93,9 +97,8 @@ impl Address {
     pub(super) fn hide_token(&self, message: &str) -> String {
         let rest = without_scheme(&self.0);
         let login = rest.rsplit_once('@').map_or("", |(login, _)| login);
-        let query = rest.split_once('?').map_or("", |(_, query)| query);
         let mut message = cli::without_credentials(message);
-        for part in login.split(':').chain(query.split(['&', '='])) {
+        for part in login.split(':') {
             if part.len() >= MIN_TOKEN_BYTES {
                 message = message.replace(part, "***");
             }

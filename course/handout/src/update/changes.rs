@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::policy::Policy;
-use super::{COMMIT_COMMANDS, STATE_DIR, list};
+use super::{COMMIT_COMMANDS, STATE_DIR, list, state_dir};
 use crate::files::item::Item;
 use crate::files::{checkout, failed, links};
 use crate::workspace::record;
@@ -37,7 +37,7 @@ pub(super) fn check_paths(
 ) -> Result<(), String> {
     let removals = changes.iter().filter(|change| change.new.is_none());
     let removed = BTreeSet::from_iter(removals.map(|change| workspace.join(&change.path)));
-    let ignore_file = ignore_file();
+    let ignore_file = state_dir::ignore_file();
     for file in changes.iter().map(|change| &change.path).chain([&ignore_file]) {
         for path in file.ancestors().filter(|path| !path.as_os_str().is_empty()) {
             let full = workspace.join(path);
@@ -67,15 +67,6 @@ fn disappears(path: &Path, removed: &BTreeSet<PathBuf>) -> bool {
     !entries.is_empty() && entries.iter().all(|it| !it.is_symlink() && disappears(it, removed))
 }
 
-fn ignore_file() -> PathBuf {
-    Path::new(STATE_DIR).join(".gitignore")
-}
-
-/// Creates the update's own folder. It ignores itself, so it needs no line in the student's files.
-pub(super) fn create_state_dir(workspace: &Path) -> Result<(), String> {
-    checkout::write_if_changed(&workspace.join(ignore_file()), b"*\n")
-}
-
 /// Saves the files, and makes the changes. Returns a sentence for the user, unless there are none.
 pub(super) fn save_and_apply(
     workspace: &Path,
@@ -99,7 +90,7 @@ fn save(workspace: &Path, changes: &[Change]) -> Result<Option<PathBuf>, String>
     if changes.iter().all(|change| change.old.is_none()) {
         return Ok(None);
     }
-    create_state_dir(workspace)?;
+    state_dir::create(workspace)?;
     let mut names = (1_u32..).map(|number| Path::new(STATE_DIR).join(number.to_string()));
     let name = names.find(|name| workspace.join(name).symlink_metadata().is_err());
     let name = name.expect("a folder has fewer entries");

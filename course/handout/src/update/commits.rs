@@ -24,8 +24,8 @@ pub(super) fn run(repository: &Path, arguments: &[&str], input: &str) -> Result<
     git::run(repository, bare.into_iter().chain(arguments), input)
 }
 
-/// The versions of all regular files, and the files that a commit has removed.
-type Versions = (Vec<Version>, BTreeSet<PathBuf>);
+/// The versions of all regular files, and the removals, whose blobs are empty.
+type Versions = (Vec<Version>, Vec<Version>);
 
 /// Returns the versions in the history of the current branch, the latest first.
 pub(super) fn versions_of_head(repository: &Path) -> Result<Versions, String> {
@@ -41,7 +41,7 @@ pub(super) fn versions(repository: &Path, commits: &str) -> Result<Versions, Str
     let mut fields = output.split(|&byte| byte == 0);
     let mut commit = String::new();
     let mut versions = Vec::new();
-    let mut removed = BTreeSet::new();
+    let mut removed = Vec::new();
     while let Some(field) = fields.next() {
         // A commit is followed by two fields for each change: `:MODE MODE BLOB BLOB STATUS`, and
         // the path.
@@ -52,7 +52,7 @@ pub(super) fn versions(repository: &Path, commits: &str) -> Result<Versions, Str
         };
         let path = checkout::path_from_bytes(fields.next().unwrap_or_default());
         if status == "D" {
-            removed.insert(path);
+            removed.push(Version { path, commit: commit.clone(), blob: String::new() });
         } else if mode.as_bytes().starts_with(FILE_MODE) && is_workspace_file(&path) {
             versions.push(Version { path, commit: commit.clone(), blob: blob.to_owned() });
         }

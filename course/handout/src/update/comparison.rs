@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 
 use super::repository::{ChangedFile, Repository};
 use super::source::Source;
-use super::{STATE_DIR, changes, commits, list, own_packages};
+use super::{STATE_DIR, changes, commits, list, own_packages, state_dir};
 use crate::cargo::settings::EDITOR_SETTINGS;
 use crate::files::{checkout, failed, git};
 use crate::workspace::record::{self, Record};
@@ -105,6 +105,8 @@ impl<'a> Comparison<'a> {
             let is_edit = match (contents, self.record.hash_of(&path)) {
                 (None, _) => self.was_handed_over(&path),
                 (Some(own), _) if self.source.has_handed_out(&path, &own) => false,
+                (Some(_), Some(hash)) if hash.len() == blob.len() => *hash != blob,
+                // The repository and the record use different hash functions.
                 (Some(own), Some(hash)) => !git::has_hash(self.workspace, &own, hash)?,
                 (Some(_), None) => true,
             };
@@ -135,7 +137,7 @@ impl<'a> Comparison<'a> {
     pub(super) fn remember_taken(&self, labs: &BTreeSet<String>) -> Result<(), String> {
         for (lab, edits) in self.other_work.iter().filter(|(lab, _)| labs.contains(*lab)) {
             let lines = String::from_iter(edits.keys().map(|edit| format!("{edit}\n")));
-            changes::create_state_dir(self.workspace)?;
+            state_dir::create(self.workspace)?;
             checkout::write(&self.taken_marker(lab), lines.as_bytes(), false)?;
         }
         Ok(())

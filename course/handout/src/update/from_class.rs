@@ -11,7 +11,7 @@ use super::comparison::Comparison;
 use super::plan::{Note, Plan, Planner};
 use super::repository::Repository;
 use super::source::Source;
-use super::{COMMIT_COMMANDS, changes, history, list, missing_files, policy};
+use super::{COMMIT_COMMANDS, changes, history, list, missing_files, policy, state_dir};
 use crate::files::{checkout, failed};
 use crate::workspace::record::{self, Record};
 
@@ -32,6 +32,7 @@ pub struct Request {
 ///
 /// For bad input, which changes no file, or if a file cannot be written.
 pub fn run(workspace: &Path, request: &Request) -> Result<String, String> {
+    state_dir::tidy(workspace)?;
     if let Some(repository) = Repository::of(workspace) {
         repository.check_conflicts()?;
     }
@@ -62,6 +63,8 @@ fn update(
     request: &Request,
 ) -> Result<String, String> {
     let own_record = checkout::read(&workspace.join(record::NAME))?;
+    // The clone goes into the update's own folder, which must not be a link or a file.
+    changes::check_paths(workspace, &[], &policy::FROM_CLASS)?;
     let class = history::fetch(address, &own_record, workspace)?;
     // A shell completes the name of a lab with a slash.
     let taken = request.take.iter().map(|lab| lab.trim_end_matches(['/', '\\']).to_owned());
@@ -72,7 +75,7 @@ fn update(
     let kept = &(&comparison.begun_labs() - taken);
     let mut plan = Planner { comparison, policy: &policy::FROM_CLASS, kept, taken }.plan()?;
 
-    changes::create_state_dir(workspace)?;
+    state_dir::create(workspace)?;
     if !is_origin {
         address.remember(workspace)?;
     }

@@ -7,7 +7,7 @@ use super::changes::{self, Change};
 use super::comparison::Comparison;
 use super::plan::{Note, Plan, Planner};
 use super::source::Source;
-use super::{list, own_packages, policy};
+use super::{list, own_packages, policy, state_dir};
 use crate::cargo::facades;
 use crate::files::checkout;
 use crate::files::originals::{README, README_ORIGINAL};
@@ -39,6 +39,7 @@ pub(crate) struct Request<'a> {
 /// Updates the workspace in a folder, and returns the text for the user.
 pub(crate) fn run(kit: &Path, folder: &Path, request: &Request<'_>) -> Result<String, String> {
     let record = Record::read(folder)?;
+    state_dir::tidy(folder)?;
     let handout = extended_handout(record.handout()?, request)?;
     let (mut items, mut text) = handout.student_items(kit)?;
     let has_walkthroughs = request.walkthroughs.unwrap_or(record.has_walkthroughs);

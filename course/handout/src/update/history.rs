@@ -7,9 +7,9 @@ use serde_json::Value;
 
 use super::address::Address;
 use super::commits::{self, FILE_MODE, Version, is_workspace_file, run};
-use super::login;
 use super::repository::Repository;
 use super::source::{Published, Source};
+use super::{login, state_dir};
 use crate::files::item::Item;
 use crate::files::originals::ROOT_MANIFEST;
 use crate::files::{checkout, git};
@@ -29,7 +29,7 @@ pub(super) fn fetch(
 ) -> Result<Source, String> {
     let folder =
         Repository::of(workspace).map_or(workspace.to_owned(), |repository| repository.top);
-    git::with_temp_folder(|scratch| {
+    state_dir::with_scratch(workspace, |scratch| {
         let clone = login::clone(address, &folder, scratch)?;
         read(&clone, own_record, published(&clone, address.remotes(workspace))?)
     })
@@ -38,8 +38,7 @@ pub(super) fn fetch(
 fn published(clone: &Path, remotes: BTreeSet<String>) -> Result<Published, String> {
     let all = run(clone, &["rev-list", "--all", "--"], "")?;
     let (versions, removed) = commits::versions(clone, &String::from_utf8_lossy(&all))?;
-    let mut changes = BTreeSet::from_iter(versions.into_iter().map(|it| (it.path, it.blob)));
-    changes.extend(removed.into_iter().map(|path| (path, String::new())));
+    let changes = versions.into_iter().chain(removed).map(|it| (it.path, it.blob)).collect();
     Ok(Published { remotes, changes })
 }
 
@@ -73,6 +72,7 @@ fn read(clone: &Path, own_record: &[u8], published: Published) -> Result<Source,
     for Version { path, blob, .. } in all {
         versions.entry(path).or_default().push(checkout::with_lf(&blobs[&blob]));
     }
+    let removed = removed.into_iter().map(|version| version.path).collect();
     Ok(Source { record, latest, versions, skipped, removed, changed, published })
 }
 

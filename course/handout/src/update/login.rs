@@ -34,6 +34,11 @@ pub(super) fn clone(address: &Address, folder: &Path, scratch: &Path) -> Result<
         format!("cannot fetch the class's repository: {}", error.replace("fatal: ", ""))
     };
     let (address, settings) = read_settings(address, folder, scratch).map_err(describe)?;
+    if address.has_query() {
+        return Err("the address has a query (`?`), which other users could read in Git's \
+                    arguments: remove it, and give a token as the password of the address"
+            .to_owned());
+    }
     let clone = scratch.join("class");
     let [config, global, login_file] = ["config", "global", "login"].map(|it| scratch.join(it));
     // Git before 2.32 ignores `GIT_CONFIG_GLOBAL`, so the settings are included. But the process

@@ -1,6 +1,7 @@
 //! Reads the Git repository that contains a workspace. An update never writes to it.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::iter::successors;
 use std::path::{Path, PathBuf};
 
 use super::changes;
@@ -87,30 +88,39 @@ impl Repository {
                 }
             }
         }
-        for (tip, place) in tips.lines().filter_map(|line| line.split_once(' ')) {
-            work.extend(self.committed_work(tip, place, published, wanted)?);
-        }
+        let tips = Vec::from_iter(tips.lines().filter_map(|line| line.split_once(' ')));
+        work.extend(self.committed_work(&tips, published, wanted)?);
         Ok(work)
     }
 
-    /// Returns the changes in the history of a commit, apart from the class's. `wanted` returns a
-    /// file's path in the workspace.
+    /// Returns the changes in the histories of some commits, apart from the class's. Each tip comes
+    /// with its place. `wanted` returns a file's path in the workspace.
     fn committed_work(
         &self,
-        tip: &str,
-        place: &str,
+        tips: &[(&str, &str)],
         published: &Published,
         wanted: impl Fn(&Path) -> Option<PathBuf>,
     ) -> Result<Vec<ChangedFile>, String> {
         let of_class =
             Vec::from_iter(published.remotes.iter().map(|it| format!("--remotes={it}/*")));
-        let mut list = vec!["rev-list", "--parents", "--ignore-missing", tip, "--not", "HEAD"];
+        let mut list = vec!["rev-list", "--parents", "--topo-order", "--ignore-missing", "--stdin"];
+        list.extend(["--not", "HEAD"]);
         list.extend(of_class.iter().map(String::as_str).chain(["--"]));
-        let listed = run(&self.top, &list, "")?;
-        // Only first parents count. A stash's third one lacks all files but the untracked ones.
+        let input = String::from_iter(tips.iter().map(|(tip, _)| format!("{tip}\n")));
+        let listed = String::from_utf8_lossy(&run(&self.top, &list, &input)?).into_owned();
+        let mut places = BTreeMap::from_iter(tips.iter().copied());
+        let mut first_parents = BTreeMap::new();
         let mut pairs = String::new();
-        for line in String::from_utf8_lossy(&listed).lines() {
-            pairs += &(Vec::from_iter(line.split(' ').take(2)).join(" ") + "\n");
+        for line in listed.lines() {
+            let commits = Vec::from_iter(line.split(' '));
+            // Each commit comes before its parents, so its place is known.
+            let place = places[commits[0]];
+            for parent in &commits[1..] {
+                places.entry(parent).or_insert(place);
+            }
+            // Only first parents count. A stash's third one lacks all files but the untracked ones.
+            first_parents.extend(commits.get(1).map(|parent| (commits[0], *parent)));
+            pairs += &(commits[..commits.len().min(2)].join(" ") + "\n");
         }
         let (mut versions, removed) = commits::versions(&self.top, &pairs)?;
         let record_path = self.prefix.join(record::NAME);
@@ -119,22 +129,25 @@ impl Repository {
         let mut records = BTreeMap::new();
         for Version { commit, blob, .. } in versions.iter().filter(|it| it.path == record_path) {
             // A damaged record explains no change.
-            records.extend(Record::parse(&blobs[blob], record::NAME).map(|it| (commit, it)));
+            records.extend(Record::parse(&blobs[blob], record::NAME).map(|it| (&**commit, it)));
         }
         let mut work = Vec::new();
         for Version { path, commit, blob } in &versions {
             let Some(path) = wanted(path) else { continue };
             // The commit of an update has the hashes of its new files.
-            if records.get(commit).and_then(|record| record.hash_of(&path)) != Some(blob) {
+            if records.get(&**commit).and_then(|record| record.hash_of(&path)) != Some(blob) {
                 let contents = Some(blobs[blob].clone());
-                work.push(ChangedFile { path, blob: blob.clone(), contents, place: place.into() });
+                let place = places[&**commit].into();
+                work.push(ChangedFile { path, blob: blob.clone(), contents, place });
             }
         }
-        for path in removed.iter().filter_map(|path| wanted(path)) {
+        for Version { path, commit, .. } in &removed {
+            let Some(path) = wanted(path) else { continue };
             // A solution may lack a file of its skeleton.
             let lab = path.iter().next().unwrap_or_default().to_string_lossy();
-            if !records.values().any(|record| record.is_solved(&lab)) {
-                let place = place.into();
+            let history = successors(Some(&**commit), |it| first_parents.get(it).copied());
+            if !history.filter_map(|it| records.get(it)).any(|record| record.is_solved(&lab)) {
+                let place = places[&**commit].into();
                 work.push(ChangedFile { path, blob: String::new(), contents: None, place });
             }
         }

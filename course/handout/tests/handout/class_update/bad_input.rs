@@ -114,7 +114,7 @@ fn an_address_is_never_an_option() {
 fn no_message_or_tracked_file_has_the_token() {
     let (_top, class, student) = class_and_student();
     for (arguments, cause) in [
-        ("file:///no/class?key=s3cret", "does not appear to be a git repository"),
+        ("file:///no/class?key=s3cret", "the address has a query"),
         ("s3cret@no/class", "does not exist"),
         ("../class file://me:s3cret@/class", "unexpected argument"),
         ("../class --take file://s3cret@/class", "has no lab"),

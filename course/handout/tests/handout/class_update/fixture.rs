@@ -105,7 +105,9 @@ impl Folder {
         for (name, text) in &before {
             let is_saved =
                 (1..9).any(|n| after.get(&format!(".lab-update/{n}/{name}")) == Some(text));
-            let is_own = name == ".lab-update/address" || name.ends_with(".unfinished");
+            let is_own = name == ".lab-update/address"
+                || name.starts_with(".lab-update/scratch/")
+                || name.ends_with(".unfinished");
             assert!(after.get(name) == Some(text) || is_saved || is_own, "{name} is lost");
         }
         for (name, text) in after.iter().filter(|(name, _)| name.starts_with(".git/")) {

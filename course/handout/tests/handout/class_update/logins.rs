@@ -120,3 +120,33 @@ fn a_wrong_token_is_refused_without_being_shown() {
         assert!(!text.contains("wr0ng"), "{text}");
     }
 }
+
+#[cfg(unix)]
+#[test]
+fn an_interrupted_update_keeps_its_token_private_until_the_next_one_removes_it() {
+    use std::os::unix::fs::PermissionsExt;
+
+    let (top, _class, student) = class_and_student();
+    let state = student.0.join(".lab-update");
+    let mode = || state.metadata().unwrap().permissions().mode() & 0o777;
+    student.git("init");
+    let server = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = format!("http://me:s3cret@{}/class", server.local_addr().unwrap());
+    let mut update = student.update_command(&address).env("TMPDIR", top.path()).spawn().unwrap();
+    let connection = server.accept().unwrap();
+    update.kill().unwrap();
+    update.wait().unwrap();
+    let mut left = Folder(top.path().into()).files("");
+    left.retain(|_, text| text.contains("s3cret"));
+    assert!(!left.is_empty() && left.keys().all(|name| name.starts_with("student/.lab-update/")));
+    assert_eq!(mode(), 0o700);
+    assert!(!student.git("status --porcelain").contains(".lab-update"));
+
+    student.update("../class");
+    assert!(student.files("").values().all(|text| !text.contains("s3cret")));
+    drop(connection);
+    // Earlier releases have left the folder open.
+    fs::set_permissions(&state, PermissionsExt::from_mode(0o755)).unwrap();
+    student.refuses("../typo", "does not exist");
+    assert_eq!(mode(), 0o700);
+}

@@ -67,6 +67,25 @@ fn work_on_a_teammates_branch_keeps_its_lab() {
 }
 
 #[test]
+fn further_commits_and_branches_start_no_further_process() {
+    let (top, class, _) = class_and_student();
+    let student = class.clone_as("clone");
+    student.update("../class");
+    let mut processes = Vec::new();
+    for branch in ["one", "two"] {
+        student.git(&format!("switch --create {branch}"));
+        student.write(RAFT, branch);
+        student.commit();
+        student.git("switch -");
+        let trace = top.path().join(branch);
+        let (status, _) = student.run(student.update_command("../class").env("GIT_TRACE", &trace));
+        assert_eq!(status, Some(0));
+        processes.push(std::fs::read_to_string(trace).unwrap().matches("built-in: ").count());
+    }
+    assert!(processes[0] > 0 && processes[0] == processes[1], "{processes:?}");
+}
+
+#[test]
 fn work_in_another_worktree_keeps_its_lab() {
     for (file, commands) in [
         (RAFT, ""),
