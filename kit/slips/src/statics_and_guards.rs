@@ -1,6 +1,6 @@
 //! Lints for mutable statics, and for lock guards that are dropped immediately.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use proc_macro2::{Delimiter, TokenStream, TokenTree};
 
@@ -8,15 +8,29 @@ use super::Source;
 use super::paths::is_punct;
 
 /// The types with interior mutability, apart from the atomics.
-const MUTABLE_TYPES: [&str; 8] =
-    ["Mutex", "RwLock", "OnceLock", "OnceCell", "UnsafeCell", "Sender", "SyncSender", "Receiver"];
+const MUTABLE_TYPES: &str = "Mutex FairMutex ReentrantMutex RwLock OnceLock OnceCell UnsafeCell \
+    Sender SyncSender Receiver Persister";
+
+/// The types that hold one number, flag or time, apart from the atomics.
+const SCALAR_TYPES: &str =
+    "bool u8 u16 u32 u64 u128 usize i8 i16 i32 i64 i128 isize f32 f64 Duration Instant SystemTime";
+
+/// The types that hold no more than their parameter, and the keywords within a type's definition.
+const TRANSPARENT_WORDS: &str = "Mutex FairMutex ReentrantMutex RwLock OnceLock OnceCell LazyLock \
+    Cell RefCell Arc Box Option Wrapping Atomic pub crate super static mut";
+
+/// The definitions of a crate's types, by their names.
+type Definitions<'a> = BTreeMap<String, Vec<&'a [TokenTree]>>;
+
+/// The grader reads untrusted code, so files with more nested brackets are skipped.
+const MAX_DEPTH: usize = 200;
 
 const LOCK_METHODS: [&str; 3] = ["lock", "read", "write"];
 
 /// Returns a warning for each mutable static and each immediately dropped guard.
 pub(super) fn find(sources: &[Source]) -> Vec<String> {
     let items = crate_statements(sources);
-    let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
+    let mutable = mutable_types(&definitions(&items));
     let describe = |(file, tokens): &(&String, Vec<TokenTree>)| {
         let (token, text) = lint_static(tokens, &mutable).or_else(|| lint_dropped_guard(tokens))?;
         Some(format!("{file}:{}: {text}", token.span().start().line))
@@ -24,14 +38,66 @@ pub(super) fn find(sources: &[Source]) -> Vec<String> {
     items.iter().filter_map(describe).collect()
 }
 
-/// Returns the name and source location of the first mutable static.
-pub(super) fn first_static(sources: &[Source]) -> Option<String> {
+/// Returns the name and source location of the first mutable static. Unless `with_scalars`, it must
+/// be able to hold more than one number, flag or time.
+pub(super) fn first_static(sources: &[Source], with_scalars: bool) -> Option<String> {
     let items = crate_statements(sources);
-    let mutable = mutable_types(items.iter().map(|(_, tokens)| &tokens[..]));
+    let definitions = definitions(&items);
+    let mutable = mutable_types(&definitions);
     items.iter().find_map(|(file, tokens)| {
         let (name, _) = lint_static(tokens, &mutable)?;
-        Some(format!("{name} ({file}:{})", name.span().start().line))
+        let (_, kind) = split_static(tokens)?;
+        let counts = with_scalars || !is_scalar(kind, &definitions);
+        counts.then(|| format!("{name} ({file}:{})", name.span().start().line))
     })
+}
+
+/// Returns whether a type holds at most one number, flag or time. An unknown type may hold more.
+fn is_scalar(kind: &[TokenTree], definitions: &Definitions<'_>) -> bool {
+    let mut scalars = 0;
+    let mut seen = BTreeSet::new();
+    let mut waiting = vec![kind.to_vec()];
+    while let Some(tokens) = waiting.pop() {
+        for (at, token) in tokens.iter().enumerate() {
+            let name = token.to_string();
+            let is_in = |words: &str| words.split(' ').any(|word| word == name);
+            match token {
+                TokenTree::Group(_) if at > 0 && is_punct(&tokens[at - 1], '#') => {}
+                TokenTree::Group(group) if group.delimiter() == Delimiter::Bracket => return false,
+                TokenTree::Group(group) => waiting.push(Vec::from_iter(group.stream())),
+                // The name of a field or of a module.
+                _ if tokens.get(at + 1).is_some_and(|next| is_punct(next, ':')) => {}
+                TokenTree::Ident(_) if is_in(TRANSPARENT_WORDS) => {}
+                TokenTree::Ident(_) if is_in(SCALAR_TYPES) || name.starts_with("Atomic") => {
+                    scalars += 1;
+                }
+                TokenTree::Ident(_) => match definitions.get(&name) {
+                    Some(all) if seen.insert(name) => {
+                        waiting.extend(all.iter().map(|it| it.to_vec()))
+                    }
+                    _ => return false,
+                },
+                TokenTree::Punct(_) | TokenTree::Literal(_) => {}
+            }
+        }
+    }
+    scalars <= 1
+}
+
+/// Returns whether the recursive functions of this module could overflow the stack.
+fn is_too_deep(tokens: &TokenStream) -> bool {
+    let mut waiting = vec![(tokens.clone(), 0)];
+    while let Some((tokens, depth)) = waiting.pop() {
+        if depth > MAX_DEPTH {
+            return true;
+        }
+        for token in tokens {
+            if let TokenTree::Group(group) = token {
+                waiting.push((group.stream(), depth + 1));
+            }
+        }
+    }
+    false
 }
 
 /// Returns the statements of the crate whose root is the first file, each with its file.
@@ -40,6 +106,9 @@ fn crate_statements(sources: &[Source]) -> Vec<(&String, Vec<TokenTree>)> {
     let mut unused = Vec::from_iter(sources.iter().skip(1));
     let mut modules = VecDeque::from_iter(sources.first());
     while let Some(source) = modules.pop_front() {
+        if is_too_deep(&source.tokens) {
+            continue;
+        }
         visit_statements(source.tokens.clone(), &mut |tokens| {
             modules.extend(unused.extract_if(.., |file| declares_module(tokens, &file.name)));
             items.push((&source.name, tokens.to_vec()));
@@ -94,18 +163,31 @@ fn is_word(token: &TokenTree, word: &str) -> bool {
     matches!(token, TokenTree::Ident(ident) if ident == word)
 }
 
+/// Returns the crate's types, and the names that an import gives with `as`.
+fn definitions<'a>(statements: &'a [(&String, Vec<TokenTree>)]) -> Definitions<'a> {
+    let mut all = Definitions::new();
+    for (_, tokens) in statements {
+        let definition =
+            ["struct", "enum", "type"].iter().find_map(|word| after_word(tokens, word));
+        if let Some([name, rest @ ..]) = definition {
+            all.entry(name.to_string()).or_default().push(rest);
+        }
+        for words in tokens.windows(3).filter(|words| is_word(&words[1], "as")) {
+            if words[0].to_string().starts_with(char::is_uppercase) {
+                all.entry(words[2].to_string()).or_default().push(&words[..1]);
+            }
+        }
+    }
+    all
+}
+
 /// Returns [`MUTABLE_TYPES`], and the crate's types that contain one of them.
-fn mutable_types<'a>(statements: impl Iterator<Item = &'a [TokenTree]>) -> BTreeSet<String> {
-    let definition = |tokens| {
-        ["struct", "enum", "type"].iter().find_map(|word| after_word(tokens, word))?.split_first()
-    };
-    let definitions: Vec<_> = statements.filter_map(definition).collect();
-    let mut mutable = BTreeSet::from(MUTABLE_TYPES.map(str::to_owned));
-    while let Some((name, _)) = definitions
-        .iter()
-        .find(|(name, rest)| !mutable.contains(&name.to_string()) && is_mutable(rest, &mutable))
-    {
-        mutable.insert(name.to_string());
+fn mutable_types(definitions: &Definitions<'_>) -> BTreeSet<String> {
+    let mut mutable = BTreeSet::from_iter(MUTABLE_TYPES.split(' ').map(str::to_owned));
+    while let Some((name, _)) = definitions.iter().find(|(name, all)| {
+        !mutable.contains(*name) && all.iter().any(|tokens| is_mutable(tokens, &mutable))
+    }) {
+        mutable.insert(name.clone());
     }
     mutable
 }
@@ -121,14 +203,18 @@ fn is_mutable(tokens: &[TokenTree], mutable: &BTreeSet<String>) -> bool {
     })
 }
 
+/// Returns the tokens of a static up to its name, and those of its type.
+fn split_static(statement: &[TokenTree]) -> Option<(&[TokenTree], &[TokenTree])> {
+    let declaration =
+        after_word(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
+    Some(declaration.split_at(declaration.iter().position(|token| is_punct(token, ':'))?))
+}
+
 fn lint_static<'a>(
     statement: &'a [TokenTree],
     mutable: &BTreeSet<String>,
 ) -> Option<(&'a TokenTree, String)> {
-    let declaration =
-        after_word(statement, "static")?.split(|token| is_punct(token, '=')).next()?;
-    let colon = declaration.iter().position(|token| is_punct(token, ':'))?;
-    let (head, kind) = declaration.split_at(colon);
+    let (head, kind) = split_static(statement)?;
     let name = head.last()?;
     if after_word(head, "mut").is_none() && !is_mutable(kind, mutable) {
         return None;

@@ -96,6 +96,18 @@ impl Submission {
         (!names.is_empty()).then(|| format!("left out: {}", names.join(", ")))
     }
 
+    /// Returns the name and source location of a static in which a lab's state could survive a crash.
+    pub fn static_with_state(&self, lab: &str) -> Option<String> {
+        let mut files = Vec::from_iter(&self.files);
+        files.retain(|(path, _)| path.starts_with(lab) && is_rust(path));
+        files.sort_by_key(|(path, _)| **path != Path::new(lab).join("src/lib.rs"));
+        let text = |(path, text): (&PathBuf, &Vec<u8>)| {
+            let name = printing::with_slashes(&path.to_string_lossy()).into_owned();
+            (name, String::from_utf8_lossy(text).into_owned())
+        };
+        slips::static_with_state(files.into_iter().map(text).collect())
+    }
+
     /// Returns why the code of a lab is incomplete. It may compile all the same.
     pub fn packing_defect(&self, lab: &str) -> Option<String> {
         let is_code = |path: &Path| path.starts_with(lab) && is_rust(path) && !is_hidden(path);

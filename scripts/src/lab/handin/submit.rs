@@ -31,7 +31,32 @@ pub(crate) fn run(name: &str) -> Result<()> {
             printing::error_line!("warning: {shown} still has your earlier code");
         }
     })?;
+    warn_of_statics(&root, &handout, &graded, name)?;
     stdout::print(format!("hand in {shown}: it has your code of {}\n", labs.join(", ")))
+}
+
+/// Names each static for which the grader runs more tests with processes, and their command.
+fn warn_of_statics(root: &Path, handout: &Handout, graded: &[&Lab], name: &str) -> Result<()> {
+    let code = Submission::open(root)?;
+    for lab in graded.iter().filter(|lab| lab.has_processes) {
+        let mut parts = Vec::from_iter(handout.edition.parts_of(lab).map(Part::filter));
+        if let Some(&named) = parts.iter().find(|part| part.eq_ignore_ascii_case(name)) {
+            parts = vec![named];
+        }
+        parts.dedup();
+        let used =
+            handout.labs.iter().filter(|it| *it == lab || lab.builds_on.contains(&it.package));
+        for found in used.filter_map(|it| code.static_with_state(&handout.edition.package(it))) {
+            let text = format!(
+                "warning: the static {} could keep state across a crash, so the grader also starts \
+                 each server as a process. Check that these tests pass:",
+                printing::escaped(&found)
+            );
+            printing::to_stderr(printing::wrap(&text, printing::columns()));
+            printing::error_line!("  scripts/dstest --processes -p 4 -n 1 {}", parts.join(" "));
+        }
+    }
+    Ok(())
 }
 
 /// Returns whether this is a name from `lab submit`, possibly with a browser's copy suffix.
