@@ -1,5 +1,6 @@
 //! Checks the module layering. No module imports a command of `scripts` or `staff`, except its own
-//! submodules, and the folders of the tester, `story` and `handout` import only lower ones.
+//! submodules, and the modules of the tester, `story`, `handout` and the grader import only
+//! lower ones.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -87,6 +88,38 @@ fn the_folders_of_handout_import_only_lower_ones() {
     let layers =
         ["files", "lab_selection", "text", "cargo", "workspace", "update", "options", "main"];
     assert_layers("course/handout/src", &layers);
+}
+
+/// The grader's modules for its input, for the results as plain data, and for their owners.
+const GRADER_DATA: &str = "options downloads discovery doubts results \
+    csv_table team_names roster owners uploads roster_matches audit";
+const GRADING: &str = "points scheme build_workspace concurrency session isolation";
+const GRADER_OUTPUTS: &str =
+    "student_view report csv_report grade_column gradebook data_loss outputs";
+const GRADER_COMMANDS: &str = "gradescope merge grade compat_tests";
+
+#[test]
+fn the_data_of_the_grader_flows_one_way() {
+    let sources = Path::new(env!("CARGO_MANIFEST_DIR")).join("../course/staff/src/grader");
+    let all = [GRADER_DATA, GRADING, GRADER_OUTPUTS, GRADER_COMMANDS].join(" ");
+    let order = Vec::from_iter(all.split(' '));
+    let level = |name: &str| order.iter().position(|it| *it == name);
+    let is_in = |layer: &str, name: &str| layer.split(' ').any(|it| it == name);
+    let mut wrong = Vec::new();
+    for file in files_in(&sources).into_iter().filter(|file| !file.ends_with("tests.rs")) {
+        let module = file.strip_prefix(&sources).unwrap().with_extension("");
+        let top = module.iter().next().unwrap().to_str().unwrap();
+        assert!(level(top).is_some(), "{top} is in no layer");
+        let text = fs::read_to_string(&file).unwrap().replace("crate::grader::", "crate::");
+        let code = text.split("mod tests {").next().unwrap();
+        for name in imports(code.parse().unwrap(), module.iter().count()) {
+            let is_sideways = is_in(GRADER_OUTPUTS, top) && is_in(GRADING, &name);
+            if level(&name) > level(top) || is_sideways || WHOLE_CRATE.contains(&&*name) {
+                wrong.push(format!("{} imports {name}", module.display()));
+            }
+        }
+    }
+    assert!(wrong.is_empty(), "the order is {order:?}, but:\n{}", wrong.join("\n"));
 }
 
 /// Checks that `layers` are all top modules of a crate, and that each imports only earlier ones.

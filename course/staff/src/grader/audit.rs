@@ -4,14 +4,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::discovery::Inventory;
 use super::downloads::Student;
-use super::results::Results;
-
-/// The entries of a download that no warning has named, with the people in its metadata.
-pub(super) type Inventory = BTreeMap<String, Vec<Student>>;
+use super::uploads::Class;
 
 /// Returns the entries and the people that have neither a row nor a reason.
-pub(super) fn find_missing(inventory: &Inventory, results: &Results) -> Vec<String> {
+pub(super) fn find_missing(inventory: &Inventory, class: &Class) -> Vec<String> {
+    let Class { results, in_other_shards, .. } = class;
     let rows = results.rows();
     let replaced =
         results.superseded.iter().filter_map(|it| Some((&*it.name, it.replaced_by.as_deref()?)));
@@ -19,13 +18,11 @@ pub(super) fn find_missing(inventory: &Inventory, results: &Results) -> Vec<Stri
     let manually_paired = BTreeSet::from_iter(results.same.iter().flatten().map(String::as_str));
     // For each entry that leads to a row: whether its people need rows under their own names.
     let mut entries = BTreeMap::new();
-    for name in
-        results.upload_names().into_iter().chain(results.in_other_shards.iter().map(|it| &**it))
-    {
+    for name in results.upload_names().into_iter().chain(in_other_shards.iter().map(|it| &**it)) {
         let chain = std::iter::successors(Some(name), |it| replaced.get(it).copied());
         let last = chain
             .take(replaced.len() + 1)
-            .find(|it| rows.contains_key(it) || results.in_other_shards.contains(*it));
+            .find(|it| rows.contains_key(it) || in_other_shards.contains(*it));
         if let Some(last) = last {
             let needs_people =
                 rows.contains_key(last) && (last == name || !manually_paired.contains(last));

@@ -27,7 +27,7 @@ use scripts::lab::handin::submission::Submission;
 use toolbox::runner::lock::Lock;
 use toolbox::runner::workspace::{self, Executable, Test, Workspace};
 
-use super::scheme;
+use super::discovery;
 use crate::sandbox::Sandbox;
 pub(super) use artifacts::{Artifacts, Builds};
 use catalog::course::Lab;
@@ -105,7 +105,7 @@ impl BuildWorkspace {
             let Some(theirs) = code.files.get(path).map(|theirs| text(theirs)) else {
                 return false;
             };
-            let digest = scheme::digest([theirs.as_bytes()]);
+            let digest = discovery::digest([theirs.as_bytes()]);
             if theirs != text(ours) && !EARLIER_SOLUTIONS.contains(&digest) {
                 return false;
             }

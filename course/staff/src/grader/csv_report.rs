@@ -93,8 +93,8 @@ mod tests {
     #[test]
     fn each_part_has_a_column_and_a_fault_has_no_points() {
         let mut results = Results { kit: "1e5".into(), ..Results::default() };
-        results.set_result("alice & bob", Ok(crate::grader::report::tests::sample_grade()));
-        results.set_result("Doe, \"J\"", Err(Fault::Packing("it is empty".into())));
+        results.submissions.push(crate::grader::report::tests::sample_grade());
+        results.not_graded.insert("Doe, \"J\"".into(), Fault::Packing("it is empty".into()));
         let expected = "\u{feff}name,points,of,raft 2A,kvraft 3A,notes,kit\n\
             \"Doe, \"\"J\"\"\",,,,,not graded: it is empty,commit 1e5\n\
             alice & bob,4,12,4,0,kvraft does not compile,commit 1e5\n";

@@ -1,5 +1,6 @@
 //! Reads a CSV file, and writes it back with the same encoding, delimiter and line endings.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -72,6 +73,28 @@ impl Table {
         &self.rows[self.header]
     }
 
+    /// Returns the texts above the headings.
+    pub(super) fn title(&self) -> BTreeSet<&str> {
+        let cells = self.rows[..self.header].iter().flatten().map(|cell| cell.trim());
+        cells.filter(|cell| !cell.is_empty()).collect()
+    }
+
+    /// Returns the indexes of the rows below the headings that are not empty.
+    pub(super) fn filled_rows(&self) -> impl Iterator<Item = usize> {
+        let is_filled = |row: &usize| self.rows[*row].iter().any(|cell| !cell.trim().is_empty());
+        (self.header + 1..self.rows.len()).filter(is_filled)
+    }
+
+    /// Adds an empty column, and returns its index.
+    pub(super) fn add_column(&mut self, heading: &str) -> usize {
+        let column = self.headings().len();
+        for row in self.header..self.rows.len() {
+            self.get_mut(row, column).clear();
+        }
+        self.get_mut(self.header, column).push_str(heading);
+        column
+    }
+
     /// Returns the index of the first column with this normalized heading.
     pub(super) fn column(&self, heading: &str) -> Option<usize> {
         self.headings().iter().position(|it| normalize(it) == heading)
@@ -86,6 +109,11 @@ impl Table {
         let cells = &mut self.rows[row];
         cells.resize(cells.len().max(column + 1), String::new());
         &mut cells[column]
+    }
+
+    /// Returns false if a legacy code page lacks a character of this text.
+    pub(super) fn can_encode(&self, text: &str) -> bool {
+        text.chars().all(|it| it == '?' || (self.encode)(&it.to_string()) != b"?")
     }
 
     pub(super) fn to_bytes(&self) -> Vec<u8> {

@@ -10,15 +10,17 @@ use anyhow::{Context, Result, anyhow, bail};
 use catalog::edition::Edition;
 use scripts::lab::handin::submission::{self, Submission};
 use scripts::lab::handin::{archive, submit};
+use sha2::{Digest, Sha256};
 use tempfile::TempDir;
 use toolbox::files::error_context;
 
-use super::audit::Inventory;
 use super::downloads::{self, Export, Student, Team};
-use super::scheme;
 
 /// Files that operating systems add to folders. Dotfiles are skipped too.
 const SYSTEM_FILES: [&str; 3] = ["__MACOSX", "Thumbs.db", "desktop.ini"];
+
+/// The entries of a download that no warning has named, with the people in its metadata.
+pub(super) type Inventory = BTreeMap<String, Vec<Student>>;
 
 /// The submissions that one `lab grade` command grades.
 #[derive(Debug, Default)]
@@ -43,10 +45,18 @@ impl Entry {
     /// Returns a hash of the code, if it can be read.
     pub(super) fn digest(&self) -> Option<String> {
         let files = self.code.as_ref().ok()?.files.iter();
-        Some(scheme::digest(
-            files.flat_map(|(path, text)| [path.as_os_str().as_encoded_bytes(), text]),
-        ))
+        Some(digest(files.flat_map(|(path, text)| [path.as_os_str().as_encoded_bytes(), text])))
     }
+}
+
+/// Returns a hash of several texts. Stored results depend on it.
+pub(super) fn digest<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> String {
+    let mut hash = Sha256::new();
+    for part in parts {
+        hash.update((part.len() as u64).to_be_bytes());
+        hash.update(part);
+    }
+    hash.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 /// Returns the submission at a path. If `all` is true, returns the submissions in this folder or
@@ -94,7 +104,7 @@ fn read_download(folder: &Path, paths: &[PathBuf]) -> Result<Download> {
         let text = cli::read(&metadata).with_context(|| error_context("read", &metadata))?;
         let submissions =
             teams.into_iter().map(|(folder, it)| (it.name(&folder), it.submitters)).collect();
-        export = Some(Export { digest: scheme::digest([&*text]), submissions });
+        export = Some(Export { digest: digest([&*text]), submissions });
     }
     Ok(Download { entries, export, inventory })
 }
@@ -373,7 +383,7 @@ submission_1:
             find(folder.path(), true, &[]).unwrap().entries.remove(0);
         assert!(name.ends_with("on two lines, =Placeholder (submission_1)"), "{name}");
         let mut results = Results::default();
-        results.set_result("team", Err(Fault::Packing("empty".into())));
+        results.not_graded.insert("team".into(), Fault::Packing("empty".into()));
         results.students.insert("team".into(), students);
         let expected = "\u{feff}name,points,of,notes,kit,student,id,email\n\
             team,,,not graded: empty,commit ,É Example,'007,e@example.com\n\

@@ -1,10 +1,6 @@
 //! Decides whether the points of a result may be wrong. Such points stay out of the gradebook.
 
-use std::collections::BTreeSet;
-
 use serde::{Deserialize, Serialize};
-
-use super::results::{Grade, TestGrade};
 
 /// The note on a grade that is based on fewer runs than planned.
 pub(super) const TIME_LIMIT_NOTE: &str = "the time limit has ended the runs early";
@@ -31,7 +27,8 @@ pub(super) enum Kind {
     Solution,
     /// The code fails to compile only with code that the student has not seen.
     Build,
-    /// A simulation has failed, and its processes have shared a static.
+    /// A simulation has failed, and its processes have shared a static. Or a test has failed with
+    /// real processes, and a static may be the reason.
     Static,
     TimeLimit,
     /// A test has failed only in real time, and the machine was busy both times.
@@ -50,7 +47,7 @@ impl Kind {
         matches!(self, Kind::TimeLimit | Kind::Load)
     }
 
-    fn remedy(self) -> &'static str {
+    pub(super) fn remedy(self) -> &'static str {
         match self {
             Kind::Solution => {
                 "if the class was handed that solution, name the labs that count, as in `lab grade \
@@ -64,62 +61,13 @@ impl Kind {
     }
 }
 
-impl Grade {
-    pub(super) fn doubts(&self) -> &[Doubt] {
-        self.doubts.as_deref().unwrap_or_default()
-    }
-
-    /// Finds the doubts of a result that an earlier release has stored.
-    pub(super) fn migrate_doubts(&mut self) {
-        if self.doubts.is_some() {
-            return;
-        }
-        let mut doubts = Vec::new();
-        for note in self.notes.iter().chain(self.tests.iter().flat_map(|test| &test.notes)) {
-            let found = EARLIER_NOTES.iter().find(|(part, _)| note.contains(part));
-            doubts.extend(found.map(|(_, kind)| kind.because(note)));
-        }
-        doubts.extend(self.hidden_problems.iter().flatten().map(|(lab, _)| of_hidden_tests(lab)));
-        doubts.dedup();
-        self.doubts = Some(doubts);
-    }
+/// Returns the doubt for which a release without `doubts` has written this note, if any.
+pub(super) fn of_earlier_note(note: &str) -> Option<Doubt> {
+    let (_, kind) = EARLIER_NOTES.iter().find(|(part, _)| note.contains(part))?;
+    Some(kind.because(note))
 }
 
 pub(super) fn of_hidden_tests(lab: &str) -> Doubt {
     Kind::Build
         .because(format!("{lab} compiles with the public tests, but not with the hidden ones"))
-}
-
-/// Returns the doubts that the runs have raised, each kind once.
-pub(super) fn of_runs(tests: &[TestGrade], is_stopped: bool) -> Vec<Doubt> {
-    let mut doubts = Vec::new();
-    if is_stopped || tests.iter().any(|test| test.is_cut_short) {
-        doubts.push(Kind::TimeLimit.because(TIME_LIMIT_NOTE));
-    }
-    if tests.iter().any(|test| test.failed_under_load) {
-        doubts.push(Kind::Load.because("a test fails in real time, but the machine was busy"));
-    }
-    let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
-    if let Some(name) = failures.find_map(|it| it.finding.as_ref()?.shared_static.as_ref()) {
-        doubts.push(Kind::Static.because(format!(
-            "simulated tests fail, perhaps only because their processes share the static {name}"
-        )));
-    }
-    doubts
-}
-
-/// Returns a warning for each doubt, and then what to do. Grading the kit's solution on its own is
-/// how an instructor tries the grader, so that doubt counts only for a class.
-pub(super) fn warnings<'a>(grades: impl Iterator<Item = &'a Grade>, is_class: bool) -> Vec<String> {
-    let mut lines = Vec::new();
-    let mut kinds = BTreeSet::new();
-    for grade in grades {
-        for doubt in grade.doubts().iter().filter(|it| is_class || it.kind != Kind::Solution) {
-            lines.push(format!("warning: {}: {}", grade.name, doubt.reason));
-            kinds.insert(doubt.kind);
-        }
-    }
-    lines.extend(kinds.into_iter().map(|kind| format!("hint: {}", kind.remedy())));
-    lines.dedup();
-    lines
 }

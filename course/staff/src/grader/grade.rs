@@ -3,7 +3,7 @@
 //! A host failure or a badly packed archive must never become a grade. So the grader first grades
 //! our own solution, and a submission that it cannot grade gets a reason instead of points.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Mutex;
 use std::thread;
@@ -18,21 +18,22 @@ use toolbox::backup::Writer;
 use toolbox::plural::pluralize;
 use toolbox::runner::names;
 use toolbox::runner::stop::StopFlag;
+use toolbox::runner::workspace::Test;
 use toolbox::shared_options::parse_shard;
 use toolbox::stdout;
 
-use super::audit::Inventory;
 use super::build_workspace::{BuildWorkspace, Builds};
 use super::concurrency::{Machine, Permit, Semaphore};
 use super::data_loss::{self, Scope};
-use super::discovery::{self, Download, Entry};
+use super::discovery::{self, Download, Entry, Inventory};
 use super::doubts::{self, Doubt, Kind};
 use super::gradebook::Gradebook;
 use super::isolation::{self, Code};
 use super::results::{self, Fault, Grade, Results, TestGrade};
-use super::scheme::{self, PlannedTest, Scheme};
-use super::session::{Grader, Session};
-use super::{gradescope, points, report, uploads};
+use super::scheme::{PlannedTest, Scheme};
+use super::session::{self, Grader, Session};
+use super::uploads::{self, Class};
+use super::{gradescope, kit_commit, outputs, points, report};
 use crate::grader::options::{Options, Rubric, SandboxArgs};
 use crate::sandbox::Sandbox;
 
@@ -62,13 +63,13 @@ pub(super) fn run(options: &Options) -> Result<Exit> {
     own.extend(files.roster.iter().chain(gradebook.as_ref().map(|it| &it.path)));
     let Download { mut entries, export, inventory } = discovery::find(folder, options.all, &own)?;
     let (scheme, labs) = load_scheme(&kit, rules, &entries)?;
-    report::check_writable(files)?;
+    outputs::check_writable(files)?;
     require_labs(options, &scheme, &mut entries)?;
     let saved = match &files.json {
-        Some(path) if options.resume => Results::load(path)?,
+        Some(path) if options.resume => Results::load(path)?.map(|it| Class::new(it, None)),
         _ => None,
     };
-    let mut known = saved.as_ref().map(Results::upload_names).unwrap_or_default();
+    let mut known = saved.as_ref().map_or_default(|it| it.results.upload_names());
     let all = entries.iter().map(|entry| &*entry.name).chain(known.iter().copied());
     let same = uploads::manual_pairs(&files.same, &all.collect())?;
     if let Some(saved) = saved.as_ref().filter(|_| !files.overwrite) {
@@ -88,30 +89,32 @@ pub(super) fn run(options: &Options) -> Result<Exit> {
     let sandbox = isolation::choose(&kit, host, &private, Code::Students)?;
     let (grader, plan) = Grader::new(&kit, scheme, labs, sandbox, host.memory, options.time_limit)?;
     isolation::check_hidden_tests(&grader.sandbox, &plan, options)?;
-    let mut results =
-        Results { gradebook, in_other_shards, ..grader.empty_results(&kit, &plan, options) };
+    let roster = gradebook.as_ref().map(|it| it.roster.clone());
+    let mut class = Class::new(grader.empty_results(&kit, &plan, options), roster);
+    class.in_other_shards = in_other_shards;
     if let Some(mut saved) = saved {
         if files.overwrite {
             saved.overwrite(&entries);
         }
-        results.resume(saved)?;
+        class.resume(saved.results)?;
     }
-    results.add_manual_pairs(same);
-    results.add_export(export);
-    results.add_entries(&entries);
-    results.reject_paired_teams()?;
-    for name in results.outdated_entries(&entries) {
+    class.results.add_manual_pairs(same);
+    class.results.add_export(export);
+    class.add_entries(&entries);
+    class.reject_paired_teams()?;
+    for name in class.outdated_entries(&entries) {
         printing::error_line!(
             "warning: this code of {name} does not count: the results have a later upload with \
              the same name"
         );
     }
     grader.self_check(&plan)?;
-    let writer = report::writer(files);
+    let writer = outputs::writer(files);
     let reporter =
-        Mutex::new(Reporter { options, results, names, writer, printed_rows: 0, error: None });
+        Mutex::new(Reporter { options, class, names, writer, printed_rows: 0, error: None });
     grader.grade_all(&entries, &plan, &reporter);
-    reporter.into_inner().expect("no report panics").finish(&inventory, &grader.stop)
+    let reporter = reporter.into_inner().expect("no report panics");
+    reporter.finish(gradebook.as_ref(), &inventory, &grader.stop)
 }
 
 fn grading_scope(options: &Options) -> Scope {
@@ -190,7 +193,7 @@ impl<'a> Grader<'a> {
         printing::error_line!(
             "the labs of {}, with the kit {}",
             scheme.edition.year,
-            results::kit_commit(kit)
+            kit_commit(kit)
         );
         printing::error_line!("building the tests; the first time takes a few minutes");
         let builder = BuildWorkspace::new(kit, handout, &graded, sandbox.clone())?;
@@ -233,7 +236,7 @@ impl<'a> Grader<'a> {
                 bail!(problem.lines().take(2).collect::<Vec<_>>().join(" "));
             }
             let cores = Semaphore::new(1);
-            let tests = self.run(&builds, &sample, false, cores.acquire())?;
+            let tests = self.run(code, &builds, &sample, false, cores.acquire())?;
             let failed = tests
                 .iter()
                 .find_map(|test| Some((test.tally.name(), test.tally.failures.first()?)));
@@ -255,6 +258,7 @@ impl<'a> Grader<'a> {
     /// isolation could save what it has seen in a file, for a public test to print.
     fn run(
         &self,
+        code: &Submission,
         builds: &Builds,
         plan: &[&PlannedTest],
         uses_scheme_seeds: bool,
@@ -268,12 +272,30 @@ impl<'a> Grader<'a> {
         let first = Session::new(self, &builds.public, &public, uses_scheme_seeds);
         first.simulate(half_time.filter(|_| !hidden.is_empty()))?;
         drop(cpu_permit);
-        first.run_real_time()?;
+        let statics = self.statics(code);
+        first.run_real_time(&statics)?;
         builds.hidden.make_readable()?;
         let second = Session::new(self, &builds.hidden, &hidden, uses_scheme_seeds);
         second.simulate(None)?;
-        second.run_real_time()?;
+        second.run_real_time(&statics)?;
         Ok(first.results().into_iter().chain(second.results()).collect())
+    }
+
+    /// Returns a static that can hold state for each lab that has one, or builds on one that has.
+    fn statics(&self, code: &Submission) -> BTreeMap<&'static str, String> {
+        let mut statics = BTreeMap::new();
+        for owner in self.builder.student_labs() {
+            let Some(name) = code.static_with_state(&self.builder.package_name(owner.package))
+            else {
+                continue;
+            };
+            for lab in self.builder.student_labs() {
+                if lab == owner || lab.builds_on.contains(&owner.package) {
+                    statics.insert(lab.package, name.clone());
+                }
+            }
+        }
+        statics
     }
 
     fn empty_results(&self, kit: &Path, plan: &[PlannedTest], options: &Options) -> Results {
@@ -298,8 +320,8 @@ impl<'a> Grader<'a> {
             seeds: self.scheme.seeds,
             real: options.rules.real,
             isolated: self.sandbox.is_isolated(),
-            kit: results::kit_commit(kit),
-            setup: scheme::digest(
+            kit: kit_commit(kit),
+            setup: discovery::digest(
                 code.iter().map(|item| &*item.contents).chain([rules.as_bytes()]),
             ),
             shard: options.shard.clone(),
@@ -326,7 +348,7 @@ impl<'a> Grader<'a> {
                     break;
                 }
                 let code = match &entry.code {
-                    _ if !reporter().results.is_pending(&entry.name) => continue,
+                    _ if !reporter().class.is_pending(&entry.name) => continue,
                     Ok(code) => code,
                     Err(reason) => {
                         finish(entry, Err(Fault::Packing(format!("it {reason:#}"))));
@@ -352,7 +374,7 @@ impl<'a> Grader<'a> {
                 let runs = scope.spawn(move || {
                     let _permit = permit;
                     let grade = built.and_then(|built| {
-                        let tests = self.run(&built, &plan, true, cpu_permit)?;
+                        let tests = self.run(code, &built, &plan, true, cpu_permit)?;
                         Ok(self.grade(entry, code, start, tests, &built))
                     });
                     finish(entry, grade);
@@ -382,7 +404,7 @@ impl<'a> Grader<'a> {
             notes: Vec::from_iter(code.warning()),
             ..Grade::new(&entry.name, start.elapsed(), problems, tests)
         };
-        let mut doubts = doubts::of_runs(&grade.tests, self.stop.is_requested());
+        let mut doubts = session::doubts(&grade.tests, self.stop.is_requested());
         doubts.extend(self.doubts_about_code(code, &grade));
         let year = self.scheme.edition.year;
         if let Some(own) = code.year.filter(|own| *own != year) {
@@ -410,6 +432,19 @@ impl<'a> Grader<'a> {
                 doubts.push(doubts::of_hidden_tests(&name));
             }
         }
+        for TestGrade { tally, suspect_static, .. } in &grade.tests {
+            // Where processes are the rule, a failure counts. Elsewhere, a harmless counter that
+            // numbers the clerks fails with them too.
+            if let Some(name) = suspect_static
+                && !self.scheme.has_processes(&Test::new(&tally.package, &tally.test))
+            {
+                doubts.push(Kind::Static.because(format!(
+                    "tests fail with processes, perhaps because state survives a crash only in the \
+                     static {name}"
+                )));
+            }
+        }
+        doubts.dedup();
         let mut problems = grade.problems.values();
         if let Some(solved) = problems.find_map(|text| self.builder.solution_with_error(text)) {
             doubts.push(Kind::Build.because(format!(
@@ -424,7 +459,7 @@ impl<'a> Grader<'a> {
 /// Saves and prints the results as they come.
 struct Reporter<'a> {
     options: &'a Options,
-    results: Results,
+    class: Class,
     /// The submissions of this invocation. The other results come from the resumed file.
     names: BTreeSet<&'a str>,
     writer: Writer,
@@ -438,13 +473,13 @@ impl Reporter<'_> {
     fn add(&mut self, name: &str, result: Result<Grade, Fault>) -> bool {
         if self.error.is_none() {
             let path = self.options.gradescope.as_deref();
-            let kit = &self.results.kit;
+            let kit = &self.class.results.kit;
             let written =
                 path.map_or(Ok(()), |path| gradescope::write_results(path, result.as_ref(), kit));
-            self.results.set_result(name, result);
+            self.class.set_result(name, result);
             let files = &self.options.files;
             self.error = written
-                .and_then(|()| report::save(&mut self.writer, files, &self.results, name))
+                .and_then(|()| outputs::save(&mut self.writer, files, &self.class.results, name))
                 .err();
             self.print_ready_rows();
         }
@@ -452,40 +487,46 @@ impl Reporter<'_> {
     }
 
     /// Writes the final files. Without a roster, only `names` affect the exit status.
-    fn finish(self, inventory: &Inventory, stop: &StopFlag) -> Result<Exit> {
+    fn finish(
+        self,
+        gradebook: Option<&Gradebook>,
+        inventory: &Inventory,
+        stop: &StopFlag,
+    ) -> Result<Exit> {
         let Reporter {
             options: Options { files, all, .. },
-            mut results,
+            mut class,
             names,
             mut writer,
             error,
             ..
         } = self;
         error.map_or(Ok(()), Err)?;
-        report::finish(&mut writer, files, &results)?;
+        outputs::finish(&mut writer, files, &class.results)?;
+        let is_current = |name: &str| names.contains(name);
         let is_reconciled =
-            results.reconcile(&mut writer, inventory, *all, |name| names.contains(name))?;
-        let others = results.upload_names().len() - names.len();
+            outputs::reconcile(&mut writer, &mut class, gradebook, inventory, *all, is_current)?;
+        let others = class.results.upload_names().len() - names.len();
         if others > 0 {
             printing::error_line!(
                 "the files also keep {}",
                 pluralize(others as u64, "earlier result")
             );
         }
-        results.not_graded.retain(|name, _| names.contains(&**name));
+        class.results.not_graded.retain(|name, _| names.contains(&**name));
         if stop.interrupted() {
-            let left = names.iter().filter(|name| results.is_pending(name)).count();
+            let left = names.iter().filter(|name| class.is_pending(name)).count();
             let all = names.len();
             let advice = if files.json.is_some() { "; continue with --resume" } else { "" };
             bail!("interrupted: {left} of {all} not graded{advice}");
         }
-        Ok(results.exit_status(is_reconciled))
+        Ok(outputs::exit_status(&class.results, is_reconciled))
     }
 
     /// Prints the next rows, in the order of their names.
     fn print_ready_rows(&mut self) {
         for name in self.names.iter().skip(self.printed_rows) {
-            let row = self.results.latest_result(name).expect("each entry has a result");
+            let row = self.class.latest_result(name).expect("each entry has a result");
             if matches!(row, Err(Fault::Pending)) {
                 return;
             }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
-use printing::error_line;
 
 use super::csv_table::{Table, normalize};
 use super::results::Grade;
@@ -41,17 +40,21 @@ pub(super) struct Column {
     pub(super) title: String,
     /// The scale of each student's row, or why it is unclear.
     pub(super) scales: BTreeMap<usize, Result<Scale, &'static str>>,
+    /// The message that the column is new.
+    pub(super) note: Option<String>,
 }
 
 impl Column {
-    /// Finds the column, or adds it to a plain roster.
-    pub(super) fn new(roster: &mut Roster, name: Option<&str>) -> Result<Self> {
+    /// Finds the column, or adds it to a plain roster. Only the first `width` columns are in the
+    /// instructor's file.
+    pub(super) fn new(roster: &mut Roster, width: usize, name: Option<&str>) -> Result<Self> {
         let headings = roster.table.headings();
-        let width = headings.len();
         let needs_maximum = has_platform_maximums(roster) || has_platform_headings(headings);
-        let index = match find(headings, name)? {
-            Some(index) => index,
-            None => add(roster, name.unwrap_or("Grade"))?,
+        let (index, note) = match find(headings, name)? {
+            Some(index) => (index, None),
+            None => {
+                add(roster, name.unwrap_or("Grade")).map(|(index, note)| (index, Some(note)))?
+            }
         };
         let heading = roster.table.headings()[index].trim();
         ensure!(
@@ -75,7 +78,7 @@ impl Column {
             };
             scales.insert(row, checked);
         }
-        Ok(Column { index, title: title(heading).to_owned(), scales })
+        Ok(Column { index, title: title(heading).to_owned(), scales, note })
     }
 }
 
@@ -123,7 +126,8 @@ fn find(headings: &[String], name: Option<&str>) -> Result<Option<usize>> {
 }
 
 /// Adds a column, unless its name may be a mistake. A platform would import it as a new assignment.
-fn add(roster: &mut Roster, name: &str) -> Result<usize> {
+/// Returns its index, and a message.
+fn add(roster: &mut Roster, name: &str) -> Result<(usize, String)> {
     let headings = roster.table.headings();
     let mut similar = choices(headings);
     similar.retain(|heading| words(heading).contains(&words(title(name))));
@@ -141,14 +145,7 @@ fn add(roster: &mut Roster, name: &str) -> Result<usize> {
     if !similar.is_empty() {
         message += &format!("; to fill one of {similar:?} instead, name it with --column");
     }
-    error_line!("{message}");
-    let column = headings.len();
-    let table = &mut roster.table;
-    for row in table.header..table.rows.len() {
-        table.get_mut(row, column).clear();
-    }
-    table.get_mut(table.header, column).push_str(name);
-    Ok(column)
+    Ok((roster.table.add_column(name), message))
 }
 
 /// Returns whether the roster has a maximum for an existing column. In `ID,Name,Max Points`, the
@@ -309,6 +306,16 @@ impl Cell {
             _ => parse_number(value).map_or(Cell::Text, Cell::Grade),
         }
     }
+
+    pub(super) fn are_empty(one: &str, other: &str) -> bool {
+        Cell::parse(one) == Cell::Empty && Cell::parse(other) == Cell::Empty
+    }
+}
+
+/// Returns whether two cells have the same value. A spreadsheet may save `12.50` as `12.5` or `12,5`.
+pub(super) fn is_same(one: &str, other: &str) -> bool {
+    let cell = Cell::parse(one);
+    one == other || matches!(cell, Cell::Grade(_) | Cell::Excused) && cell == Cell::parse(other)
 }
 
 fn parse_number(text: &str) -> Option<f64> {

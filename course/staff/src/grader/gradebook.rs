@@ -1,43 +1,30 @@
 //! Enters the grades into a copy of the roster, which the instructor imports into a platform.
 
-mod edits;
+mod merge;
+mod origins;
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
-use printing::escaped_name;
-use toolbox::backup::Writer;
+use printing::{error_line, escaped_name};
 use toolbox::files::error_context;
 
-use self::edits::Edits;
-use super::csv_table::Table;
+pub(super) use self::merge::GradedRoster;
+use self::origins::{Origins, Place};
 use super::grade_column::{Cell, Column};
-use super::results::{Grade, Results};
+use super::options::Outputs;
+use super::results::{Grade, Results, Upload};
 use super::roster::Roster;
 use super::roster_matches::{Match, Matches};
-use super::uploads::Upload;
-use crate::grader::options::Outputs;
 
 #[derive(Debug)]
 pub(super) struct Gradebook {
     pub(super) roster: Roster,
     /// Where the copy goes.
     pub(super) path: PathBuf,
-    column: Column,
-    keeps_grades: bool,
-    replaces_grades: bool,
-}
-
-/// A roster with the new grades.
-pub(super) struct FilledRoster {
-    pub(super) table: Table,
-    /// The lines to print for the instructor.
-    pub(super) messages: Vec<String>,
-    /// Whether every upload has an owner, and no cell is in doubt.
-    pub(super) is_complete: bool,
-    /// The cells of `table` that are edits of the previous copy.
-    edits: Edits,
+    options: Outputs,
 }
 
 impl Gradebook {
@@ -54,38 +41,61 @@ impl Gradebook {
             }
         }
         let context = || error_context("use the roster", source);
-        let mut roster = Roster::read(source).with_context(context)?;
-        let column = Column::new(&mut roster, files.column.as_deref()).with_context(context)?;
-        let keeps_grades = files.keep_grades;
-        let replaces_grades = files.replace_grades;
-        Ok(Some(Gradebook { roster, path, column, keeps_grades, replaces_grades }))
-    }
-
-    pub(super) fn write(&self, to: &mut Writer, filled: &FilledRoster) -> Result<()> {
-        to.write(&self.path, filled.table.to_bytes(), |_, _| None)?;
-        filled.edits.save_origins(self, &filled.table)
-    }
-
-    /// Enters the grades into a copy of the roster, which keeps the edits of the previous copy.
-    pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> FilledRoster {
-        let matches = Matches::new(&self.roster, uploads, results);
-        let (team_warnings, undecided) = matches.team_warnings();
-        let edits = Edits::find(self, uploads);
-        let mut messages = edits.lost.clone();
-        messages.extend(
-            [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat(),
-        );
-        let is_complete = messages.is_empty();
-        let mut table = self.roster.table.clone();
-        for (&(row, column), value) in &edits.cells {
-            table.get_mut(row, column).clone_from(value);
+        let roster = Roster::read(source).with_context(context)?;
+        let gradebook = Gradebook { roster, path, options: files.clone() };
+        // A mistake must show before the grading, which may take hours.
+        let column = gradebook.find_column(&mut gradebook.merge()?).with_context(context)?;
+        if let Some(note) = column.note {
+            error_line!("{note}");
         }
-        let mut filled = FilledRoster { table, messages, is_complete, edits };
-        let title = &self.column.title;
+        Ok(Some(gradebook))
+    }
+
+    /// Merges the roster with the copy, as that is now.
+    fn merge(&self) -> Result<GradedRoster> {
+        if !fs::metadata(&self.path).is_ok_and(|file| file.is_file() && file.len() > 0) {
+            return Ok(GradedRoster::new(&self.roster));
+        }
+        let context = |path| format!("repair or remove {}", escaped_name(path));
+        let copy = match Roster::read(&self.path) {
+            Err(_) if self.options.overwrite => return Ok(GradedRoster::new(&self.roster)),
+            copy => copy.with_context(|| context(&self.path))?,
+        };
+        let hidden = self.hidden_path();
+        let mut origins = Origins::default();
+        if hidden.exists() {
+            let text = fs::read(&hidden).with_context(|| error_context("read", &hidden))?;
+            origins = Origins::parse(&text).with_context(|| context(&hidden))?;
+        }
+        Ok(merge::merge(&self.roster, &copy, &origins))
+    }
+
+    fn find_column(&self, merged: &mut GradedRoster) -> Result<Column> {
+        let width = self.roster.table.headings().len();
+        Column::new(&mut merged.sheet, width, self.options.column.as_deref())
+    }
+
+    pub(super) fn hidden_path(&self) -> PathBuf {
+        let name = self.path.file_name().unwrap_or_default().to_string_lossy();
+        self.path.with_file_name(format!(".{name}.json"))
+    }
+
+    /// Merges the roster with its copy, and enters the grades into their column.
+    pub(super) fn fill(&self, uploads: &[Upload], results: &Results) -> Result<GradedRoster> {
+        let mut filled = self.merge()?;
+        let column = self.find_column(&mut filled)?;
+        let matches = Matches::new(&self.roster, uploads, results);
+        remove_foreign_grades(&mut filled, &column, uploads, &matches);
+        let (team_warnings, undecided) = matches.team_warnings();
+        let warnings =
+            [matches.unmatched.clone(), team_warnings, matches.spelling_warnings()].concat();
+        filled.is_complete &= warnings.is_empty();
+        filled.messages.extend(warnings);
+        let title = &column.title;
         let mut all = self.roster.student_rows.len();
         let mut entered = 0;
         let mut totals = Vec::new();
-        for &row in self.column.scales.keys() {
+        for &row in column.scales.keys() {
             if let Match::Own(grade) | Match::Shared(grade, _) = matches.get(row) {
                 totals.push(grade.of);
             }
@@ -93,7 +103,7 @@ impl Gradebook {
         // Scaled points would reward a student for leaving out a lab.
         let other_total = totals.iter().find(|of| **of != totals[0]);
         let mut scales = BTreeSet::new();
-        for (&row, scale) in &self.column.scales {
+        for (&row, scale) in &column.scales {
             let student = self.roster.label(row);
             let found = matches.get(row);
             let reason = match (&found, scale) {
@@ -118,8 +128,8 @@ impl Gradebook {
                     }
                     let earlier = matches.earlier_grades(row, grade).into_iter();
                     let own = Vec::from_iter(earlier.map(|it| Cell::parse(&scale.format(it))));
-                    if self.enter_grade(&mut filled, row, new, &own) {
-                        filled.edits.cells.remove(&(row, self.column.index));
+                    if self.enter_grade(&mut filled, (row, column.index), new, &own) {
+                        filled.origin((row, column.index)).upload = Some(grade.name.clone());
                         entered += 1;
                     }
                     let maximum = scale.maximum.unwrap_or(grade.of);
@@ -141,32 +151,41 @@ impl Gradebook {
         let path = escaped_name(&self.path);
         filled.messages.extend(scales);
         filled.messages.push(format!("{path} has the grades of {entered} of {all} students"));
-        filled
+        Ok(filled)
     }
 
     /// Updates a cell unless its value must stay. `own` are the values that the grader may have
     /// entered for earlier uploads. Returns whether the cell now holds the new grade.
     fn enter_grade(
         &self,
-        filled: &mut FilledRoster,
-        row: usize,
+        filled: &mut GradedRoster,
+        (row, column): Place,
         new: String,
         own: &[Cell],
     ) -> bool {
+        let Outputs { keep_grades, replace_grades, .. } = self.options;
         let student = self.roster.label(row);
-        let old = filled.table.get(row, self.column.index).to_owned();
+        let old = filled.sheet.table.get(row, column).to_owned();
         let cell = Cell::parse(&old);
-        let Edits { cells, are_certain, .. } = &filled.edits;
-        let is_edit = cells.contains_key(&(row, self.column.index));
-        let is_own = own.contains(&cell) && if is_edit { !are_certain } else { !self.keeps_grades };
+        let origin = filled.origin((row, column)).clone();
+        let is_own = if origin.written.is_none() {
+            !filled.has_origins && own.contains(&cell)
+        } else if keep_grades {
+            origin.awaits_import() && Cell::parse(origin.roster_value()) == Cell::Empty
+        } else {
+            origin.awaits_import() || own.contains(&cell)
+        };
+        let is_current = cell == Cell::parse(&new);
         match cell {
+            _ if is_current => {}
             Cell::Empty => {}
-            _ if cell == Cell::parse(&new) => return true,
-            Cell::Grade(_) if self.replaces_grades || is_own => {
-                filled.messages.push(format!("warning: {student} changes from {old} to {new}"));
+            Cell::Grade(_) if replace_grades || is_own => {
+                let start = if is_own { "" } else { "warning: " };
+                filled.messages.push(format!("{start}{student} changes from {old} to {new}"));
+                filled.needs_backup |= !is_own;
             }
             _ => {
-                let is_settled = self.keeps_grades || cell == Cell::Excused;
+                let is_settled = keep_grades || cell == Cell::Excused;
                 let advice = match cell {
                     Cell::Grade(_) if !is_settled => ": add --keep-grades or --replace-grades",
                     _ => "",
@@ -177,8 +196,46 @@ impl Gradebook {
                 return false;
             }
         }
-        *filled.table.get_mut(row, self.column.index) = new;
+        if !is_current {
+            filled.sheet.table.get_mut(row, column).clone_from(&new);
+        }
+        let origin = filled.origin((row, column));
+        origin.written = Some(new.clone());
+        origin.grades.push(new);
+        origin.grades.dedup();
         true
+    }
+}
+
+/// Removes the values of the copy's grade column that belong to a different lab or student.
+fn remove_foreign_grades(
+    filled: &mut GradedRoster,
+    column: &Column,
+    uploads: &[Upload],
+    matches: &Matches<'_>,
+) {
+    let tests = uploads.iter().flat_map(|upload| &upload.result).flat_map(|grade| &grade.tests);
+    let parts = BTreeSet::from_iter(tests.map(|test| test.part.clone()));
+    let mut is_other_lab = false;
+    if !parts.is_empty() {
+        // One roster with a column `Grade` may serve for lab after lab.
+        let heading = filled.sheet.table.headings()[column.index].trim().to_owned();
+        let earlier = filled.labs.insert(heading, parts.clone()).unwrap_or_default();
+        is_other_lab = !earlier.is_empty() && earlier.is_disjoint(&parts);
+    }
+    for &row in column.scales.keys() {
+        let place = (row, column.index);
+        let origin = filled.origin(place);
+        let source = uploads.iter().find(|upload| origin.upload.as_ref() == Some(&upload.name));
+        if is_other_lab {
+            filled.revert(place, "it is the grade of a different lab", true);
+        } else if let Some(Upload { name, .. }) = source
+            && origin.awaits_import()
+            && matches!(matches.get(row), Match::NoUpload)
+        {
+            // The instructor has corrected the roster.
+            filled.revert(place, &format!("{name} is no longer this student's upload"), false);
+        }
     }
 }
 

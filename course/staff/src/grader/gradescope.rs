@@ -17,9 +17,9 @@ use toolbox::backup::Writer;
 use toolbox::files::error_context;
 use toolbox::stdout;
 
-use super::results::{self, Fault, Row, TestGrade};
+use super::results::{Fault, Row, TestGrade};
 use super::scheme::Scheme;
-use super::{report, student_view};
+use super::{COMMIT_FILE, kit_commit, outputs, report, student_view};
 use crate::grader::options::Gradescope;
 
 /// The part of a container's timeout that is reserved for starting it and writing the results.
@@ -67,7 +67,7 @@ pub(super) fn run(options: &Gradescope) -> Result<()> {
     ] {
         add(name.into(), text.replace("\r\n", "\n").into_bytes());
     }
-    add(Path::new("kit").join(results::COMMIT_FILE), results::kit_commit(&kit).into_bytes());
+    add(Path::new("kit").join(COMMIT_FILE), kit_commit(&kit).into_bytes());
     for name in kit_files(&kit, file)? {
         add(Path::new("kit").join(&name), read(&kit.join(name))?);
     }
@@ -92,7 +92,7 @@ fn kit_files(kit: &Path, archive: &Path) -> Result<Vec<PathBuf>> {
     let is_archive =
         |name: &Path| same_file::is_same_file(kit.join(name), archive).unwrap_or(false);
     names.retain(|name| {
-        kit.join(name).is_file() && !is_archive(name) && name != Path::new(results::COMMIT_FILE)
+        kit.join(name).is_file() && !is_archive(name) && name != Path::new(COMMIT_FILE)
     });
     Ok(names)
 }
@@ -104,7 +104,7 @@ pub(super) fn write_results(path: &Path, row: Row<'_>, kit: &str) -> Result<()> 
         let [old, new] = [old, new].map(serde_json::from_str::<Value>);
         (old.ok()?["score"] == new.ok()?["score"]).then(Vec::new)
     };
-    Writer::new(report::write_file, true).write(
+    Writer::new(outputs::write_file, true).write(
         path,
         format!("{results:#}\n").into(),
         has_same_score,

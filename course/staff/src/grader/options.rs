@@ -93,7 +93,7 @@ pub(super) struct Rubric {
     pub(super) seeds: Option<u64>,
 
     /// Number of runs of each test in real time [default: one run of the first test of
-    /// each part, and of Raft's tests `persist_*`].
+    /// each part, and of Raft's tests `persist_*`]. With 0, no static is checked.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(0..1 << 32))]
     pub(super) real: Option<u64>,
 

@@ -11,9 +11,8 @@ use anyhow::{Result, bail};
 use scripts::lab::handin::submit;
 
 use super::downloads::{self, CanvasFile, Export, Platform, Student};
-use super::results::{Fault, Results};
-use super::roster::Owner;
-use super::uploads::Upload;
+use super::results::{Fault, Results, Upload};
+use super::roster::{Owner, Roster};
 
 /// What identifies a student. Two students with a common key are the same.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -59,8 +58,12 @@ type UploadOrder = (UploadPosition, usize);
 
 /// Returns, for each student of each upload, the index of the upload that supersedes it. Only a
 /// grade or a newer export replaces a result. Where no order is known, the last upload counts.
-pub(super) fn superseded_by(uploads: &[Upload], class: &Results) -> Vec<Vec<Option<usize>>> {
-    let claims = owner_claims(uploads, class);
+pub(super) fn superseded_by(
+    uploads: &[Upload],
+    class: &Results,
+    roster: Option<&Roster>,
+) -> Vec<Vec<Option<usize>>> {
+    let claims = owner_claims(uploads, class, roster);
     let rank = |at: usize| {
         let order = claims[at].order;
         (order, order.0.map(|_| &uploads[at].name), at)
@@ -137,8 +140,10 @@ pub(super) fn find_unordered_uploads<'a>(
     uploads: &'a [Upload],
     skip: usize,
     class: &Results,
+    roster: Option<&Roster>,
 ) -> Option<[&'a str; 2]> {
-    let mut graded = Vec::from_iter(uploads.iter().zip(owner_claims(uploads, class)).skip(skip));
+    let claims = owner_claims(uploads, class, roster);
+    let mut graded = Vec::from_iter(uploads.iter().zip(claims).skip(skip));
     graded.retain(|(upload, _)| upload.result.is_ok());
     graded.sort_by_key(|(_, claim)| Reverse(claim.order));
     let mut latest = BTreeMap::new();
@@ -156,8 +161,9 @@ pub(super) fn find_unordered_uploads<'a>(
 /// Returns each number that is in the names of several students, with an upload of each one.
 pub(super) fn duplicate_ids(uploads: &[Upload], class: &Results) -> Vec<(String, Vec<String>)> {
     let mut numbers: BTreeMap<String, BTreeMap<StudentKey, String>> = BTreeMap::new();
-    let successors = superseded_by(uploads, class);
-    for (at, (upload, mut claim)) in uploads.iter().zip(owner_claims(uploads, class)).enumerate() {
+    let successors = superseded_by(uploads, class, None);
+    let claims = owner_claims(uploads, class, None);
+    for (at, (upload, mut claim)) in uploads.iter().zip(claims).enumerate() {
         if successors[at].contains(&None)
             && let Some(student) = downloads::owner(&upload.name, &[])
             && let Some(number) = student.id.or(student.participant)
@@ -215,9 +221,9 @@ fn active_submissions(exports: &[Export]) -> BTreeMap<StudentKey, &str> {
 }
 
 /// Returns the keys of each student of each upload.
-fn owner_keys(uploads: &[Upload], class: &Results) -> Vec<Vec<Vec<StudentKey>>> {
-    if let Some(gradebook) = &class.gradebook {
-        let owners = gradebook.roster.owners(uploads).into_iter().zip(uploads);
+fn owner_keys(uploads: &[Upload], roster: Option<&Roster>) -> Vec<Vec<Vec<StudentKey>>> {
+    if let Some(roster) = roster {
+        let owners = roster.owners(uploads).into_iter().zip(uploads);
         return owners
             .map(|(team, upload)| team.iter().map(|it| roster_keys(it, &upload.name)).collect())
             .collect();
@@ -245,12 +251,12 @@ fn roster_keys(owner: &Owner, name: &str) -> Vec<StudentKey> {
     }
 }
 
-fn owner_claims(uploads: &[Upload], class: &Results) -> Vec<OwnerClaim> {
+fn owner_claims(uploads: &[Upload], class: &Results, roster: Option<&Roster>) -> Vec<OwnerClaim> {
     let position =
         |name: &str| Some((class.last_export_with(name), downloads::sequence_number(name)?));
     let orders = order_pairs(&class.same, position);
     let mut claims = Vec::new();
-    for (Upload { name, .. }, mut students) in uploads.iter().zip(owner_keys(uploads, class)) {
+    for (Upload { name, .. }, mut students) in uploads.iter().zip(owner_keys(uploads, roster)) {
         for keys in &mut students {
             keys.insert(0, StudentKey::Upload(name.clone()));
         }

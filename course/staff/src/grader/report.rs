@@ -1,7 +1,6 @@
 //! Formats the results of `lab grade` as text, for the terminal and for each student. The other
 //! formats use the same sentences.
 
-mod files;
 mod html;
 mod junit;
 #[cfg(test)]
@@ -13,8 +12,9 @@ use toolbox::plural::pluralize;
 use toolbox::runner::results::{Tally, describe_undecided};
 
 use super::results::{Grade, Results, Row, TestGrade};
-use super::student_view;
-pub(super) use files::{check_writable, finish, save, write_file, writer};
+use super::student_view::{self, first_line};
+pub(super) use html::to_html;
+pub(super) use junit::to_junit;
 
 fn score(Grade { name, points, of, wall_s, .. }: &Grade) -> String {
     format!("{}: {points} of {of} points in {wall_s:.0} s", printing::escaped(name))
@@ -92,10 +92,6 @@ pub(super) fn one_line_remarks(grade: &Grade) -> String {
     remarks.map(|text| first_line(text)).collect::<Vec<_>>().join("; ")
 }
 
-pub(super) fn first_line(text: &str) -> &str {
-    text.lines().next().unwrap_or_default().trim_end_matches(':')
-}
-
 /// Returns a suffix that mentions the undecided checks, if any.
 fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
     describe_undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
@@ -124,7 +120,7 @@ pub(super) fn to_text(name: &str, row: Row<'_>, short: bool) -> String {
     format!("{text}{}{remarks}{}\n", if remarks.is_empty() { "" } else { "\n" }, summary(grade))
 }
 
-fn student_report(name: &str, row: Row<'_>, results: &Results) -> String {
+pub(super) fn student_report(name: &str, row: Row<'_>, results: &Results) -> String {
     let view = student_view::redact(row);
     let row = view.as_ref();
     let mut report = to_text(name, row, false);

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, ensure};
 
 use super::csv_table::{Table, composed, normalize};
 use super::downloads::{self, CanvasFile, Platform, Student};
+use super::results::Upload;
 use super::team_names;
-use super::uploads::Upload;
 
 /// The values of Classroom 50's column `role` for a teacher, a head TA and a TA.
 const STAFF_ROLES: [&str; 3] = ["teacher", "hta", "ta"];
@@ -60,7 +60,7 @@ impl Field {
 /// A normalized cell.
 type IndexKey = (Field, String);
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Roster {
     pub(super) table: Table,
     pub(super) student_rows: BTreeSet<usize>,
@@ -163,7 +163,7 @@ impl Roster {
         let ids = Field::IDS.into_iter().chain([Field::File, Field::Group, Field::Team]);
         let mut words = self.cells(row, Field::Name);
         words.extend(ids.flat_map(|field| self.cells(row, field)).next());
-        words.join(", ")
+        if words.is_empty() { format!("row {}", row + 1) } else { words.join(", ") }
     }
 
     /// Returns a text that finds the student again in a copy of the roster.
@@ -175,6 +175,25 @@ impl Roster {
         };
         let own = values(&[&Field::IDS[..], &[Field::Name]].concat());
         if own.is_empty() { values(&[Field::File, Field::Group, Field::Team]) } else { own }
+    }
+
+    /// Finds a student of a different roster by an id. A name or an address may have changed, but
+    /// a wholly different name means a different student.
+    pub(super) fn find_student(&self, other: &Roster, row: usize) -> Option<usize> {
+        let mut rows = BTreeSet::new();
+        for field in Field::IDS {
+            for id in other.cells(row, field) {
+                if other.lookup(&[field], id).len() == 1 {
+                    rows.extend(self.lookup(&[field], id));
+                }
+            }
+        }
+        let words = name_words(&other.name(row));
+        rows.retain(|row| {
+            let own = name_words(&self.name(*row));
+            own.is_empty() || words.is_empty() || !own.is_disjoint(&words)
+        });
+        rows.first().copied().filter(|_| rows.len() == 1)
     }
 
     pub(super) fn team_name(&self, row: usize) -> Option<&str> {

@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::csv_table::composed;
 use super::owners;
-use super::results::{Grade, Results};
+use super::results::{Grade, Results, Upload};
 use super::roster::{Owner, Roster};
 use super::team_names;
-use super::uploads::Upload;
 
 /// How the instructor chooses one of a team's uploads.
 const TEAM_REMEDY: &str = "add --same EARLIER LATER for each upload that must not count";
@@ -46,7 +45,7 @@ pub(super) struct Matches<'a> {
 
 impl<'a> Matches<'a> {
     pub(super) fn new(roster: &'a Roster, uploads: &'a [Upload], results: &Results) -> Self {
-        let successors = owners::superseded_by(uploads, results);
+        let successors = owners::superseded_by(uploads, results, Some(roster));
         let mut rows = vec![Candidates::default(); roster.table.rows.len()];
         let mut unowned = BTreeMap::new();
         for (at, owners) in roster.owners(uploads).into_iter().enumerate() {

@@ -56,6 +56,13 @@ impl<'a> Scheme<'a> {
             && (self.rules.processes || test.package == "raft" && !points::is_hidden(test))
     }
 
+    /// Returns whether a test may get further runs with processes, because the code has a static.
+    pub(super) fn checks_statics(&self, test: &Test) -> bool {
+        Lab::of(&test.package).is_some_and(|lab| lab.has_processes)
+            && self.rules.real != Some(0)
+            && !points::is_hidden(test)
+    }
+
     /// Returns whether the instructor has chosen the year.
     pub(super) fn has_explicit_year(&self) -> bool {
         self.rules.year.is_some()
@@ -196,21 +203,23 @@ impl<'a> Scheme<'a> {
     /// Gives each test its points. A bug shows in few of the torture tests, so with `--fair` the
     /// worst of them counts for all.
     pub(super) fn score(&self, tests: &mut [TestGrade]) {
-        let share = |tally: &Tally| match tally.failed {
-            _ if tally.runs == 0 => 0.0,
+        let share = |test: &TestGrade| match test.tally.failed {
+            _ if test.tally.runs == 0 => 0.0,
             0 => 1.0,
-            _ if self.by_rate => (1.0 - 2.0 * tally.failure_rate()).max(0.0),
+            // The runs with threads prove nothing then.
+            _ if test.suspect_static.is_some() && test.process_runs.0 == 0 => 0.0,
+            _ if self.by_rate => (1.0 - 2.0 * test.tally.failure_rate()).max(0.0),
             _ => 0.0,
         };
         for index in 0..tests.len() {
             let test = &tests[index];
             let is_grouped = self.rules.fair && test.is_torture();
             let group = tests.iter().filter(|other| is_grouped && other.part == test.part);
-            let worst = group.min_by(|a, b| share(&a.tally).total_cmp(&share(&b.tally)));
-            let worst = worst.filter(|worst| share(&worst.tally) < share(&test.tally));
+            let worst = group.min_by(|a, b| share(a).total_cmp(&share(b)));
+            let worst = worst.filter(|worst| share(worst) < share(test));
             let name = worst.map(|is| if is.hidden { "a hidden test" } else { is.tally.name() });
             let note = name.map(|name| format!("counts as {name}"));
-            let share = share(&worst.unwrap_or(test).tally);
+            let share = share(worst.unwrap_or(test));
             let test = &mut tests[index];
             // Round down, so that every failure costs something.
             test.points = if share < 1.0 {
@@ -238,15 +247,6 @@ fn read_secret(path: &Path) -> Result<String> {
         bail!("{} is empty: write a secret text into it", printing::escaped_name(path));
     }
     Ok(text.escape_ascii().to_string())
-}
-
-pub(super) fn digest<'a>(parts: impl IntoIterator<Item = &'a [u8]>) -> String {
-    let mut hash = Sha256::new();
-    for part in parts {
-        hash.update((part.len() as u64).to_be_bytes());
-        hash.update(part);
-    }
-    hash.finalize()[..16].iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

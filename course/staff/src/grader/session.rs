@@ -1,6 +1,6 @@
 //! Runs the tests of one submission. Each run has its own process, so it cannot affect the next.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 use std::thread;
 use std::time::{Duration, Instant};
@@ -18,7 +18,7 @@ use toolbox::runner::{
 
 use super::build_workspace::{Artifacts, BuildWorkspace};
 use super::concurrency::Machine;
-use super::doubts::TIME_LIMIT_NOTE;
+use super::doubts::{Doubt, Kind, TIME_LIMIT_NOTE};
 use super::points;
 use super::results::TestGrade;
 use super::scheme::{PlannedTest, Scheme};
@@ -35,6 +35,9 @@ const MULTIPROCESS_LIMIT_FACTOR: u8 = 4;
 
 /// The time limit for a run on the wall clock. It ends a run that only waits.
 const TIMEOUT: Duration = Duration::from_secs(180);
+
+/// A static is blamed only after this many failures, because one may be due to a rare bug.
+const MAX_STATIC_CHECKS: u64 = 3;
 
 const MAX_STORED_FAILURES: usize = 3;
 
@@ -118,8 +121,9 @@ impl<'a> Session<'a> {
         })
     }
 
-    /// Performs the real-time runs, concurrently with those of other tests and submissions.
-    pub(super) fn run_real_time(&self) -> Result<()> {
+    /// Performs the real-time runs, concurrently with those of other tests and submissions. For
+    /// each package, `statics` may have a static in which its state could survive a crash.
+    pub(super) fn run_real_time(&self, statics: &BTreeMap<&str, String>) -> Result<()> {
         let runners = [self.runner(Clock::Virtual, false)?, self.runner(Clock::Real, false)?];
         let processes = self.process_runner()?;
         in_parallel(self.runnable_tests(), |test| {
@@ -131,8 +135,39 @@ impl<'a> Session<'a> {
                 let _permit = self.grader.machine.real_time_permits.acquire();
                 self.run(runner, test, number)?;
             }
-            Ok(())
+            match statics.get(&*test.0.test.package) {
+                Some(name) => self.check_static(&processes, test, name),
+                None => Ok(()),
+            }
         })
+    }
+
+    /// Runs a test with processes until it passes, if its simulations have crashed a server.
+    fn check_static(
+        &self,
+        processes: &Runner,
+        test: &(&PlannedTest, Mutex<TestGrade>),
+        name: &str,
+    ) -> Result<()> {
+        let graded = || test.1.lock().expect("no run panics");
+        let has_crashes = graded().tally.coverage.faults.get("crash").is_some_and(|runs| *runs > 0);
+        if !has_crashes || !self.grader.scheme.checks_statics(&test.0.test) {
+            return Ok(());
+        }
+        for number in 1..=MAX_STATIC_CHECKS {
+            let _permit = self.grader.machine.real_time_permits.acquire();
+            if graded().process_runs.0 > 0 || !self.run(processes, test, number)? {
+                break;
+            }
+        }
+        let mut graded = graded();
+        if graded.process_runs.1 > 0 {
+            graded
+                .notes
+                .push(format!("it fails with processes, which do not share the static {name}"));
+            graded.suspect_static = Some(name.to_owned());
+        }
+        Ok(())
     }
 
     /// Returns the results, without points.
@@ -214,6 +249,10 @@ impl<'a> Session<'a> {
         graded.is_forged |= last.is_forged;
         let Attempt { mut run, ended, output, .. } = last;
         let needs_more_seeds = needs_more_seeds(&run);
+        if runner.servers_as_processes {
+            let (passed, failed) = &mut graded.process_runs;
+            *if run.failure.is_some() { failed } else { passed } += 1;
+        }
         graded.tally.add_process(&ended);
         graded.tally.add_run(&run);
         // The results must not give the secret seeds away.
@@ -259,6 +298,24 @@ impl Attempt {
             kind => was_disturbed && (finding.timed || kind.may_be_due_to_waits()),
         })
     }
+}
+
+/// Returns the doubts that the runs have raised, each kind once.
+pub(super) fn doubts(tests: &[TestGrade], is_stopped: bool) -> Vec<Doubt> {
+    let mut doubts = Vec::new();
+    if is_stopped || tests.iter().any(|test| test.is_cut_short) {
+        doubts.push(Kind::TimeLimit.because(TIME_LIMIT_NOTE));
+    }
+    if tests.iter().any(|test| test.failed_under_load) {
+        doubts.push(Kind::Load.because("a test fails in real time, but the machine was busy"));
+    }
+    let mut failures = tests.iter().flat_map(|test| &test.tally.failures);
+    if let Some(name) = failures.find_map(|it| it.finding.as_ref()?.shared_static.as_ref()) {
+        doubts.push(Kind::Static.because(format!(
+            "simulated tests fail, perhaps only because their processes share the static {name}"
+        )));
+    }
+    doubts
 }
 
 /// Raises the limits for servers that are processes. `--memory` stays, because the machine may have

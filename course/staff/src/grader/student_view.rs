@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use toolbox::runner::results::Tally;
 
-use super::report::first_line;
 use super::results::{Fault, Grade, Row, TestGrade};
 
 /// Returns a result without any text that comes from a hidden test.
@@ -40,10 +39,15 @@ fn redact_test(test: &TestGrade, number: usize) -> TestGrade {
         failed: test.tally.failed,
         ..Tally::default()
     };
-    TestGrade { part: test.part.clone(), notes: Vec::new(), diagnosis: None, tally, ..*test }
+    let part = test.part.clone();
+    TestGrade { part, notes: Vec::new(), diagnosis: None, suspect_static: None, tally, ..*test }
 }
 
 /// Keeps the first line of each problem, which the grader has written.
 fn headlines(problems: &BTreeMap<String, String>) -> BTreeMap<String, String> {
     problems.iter().map(|(lab, text)| (lab.clone(), first_line(text).to_owned())).collect()
+}
+
+pub(super) fn first_line(text: &str) -> &str {
+    text.lines().next().unwrap_or_default().trim_end_matches(':')
 }

@@ -1,44 +1,48 @@
 //! Tracks all uploads of a class. Each keeps its result; `owners` only decides which ones count.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::mem::take;
 
 use anyhow::{Result, bail};
 use scripts::lab::handin::{archive, submit};
-use serde::{Deserialize, Serialize};
 
 use super::discovery::Entry;
-use super::downloads::{self, Export, Student};
-use super::owners;
-use super::results::{Fault, Grade, Results, Row};
+use super::results::{Fault, Grade, Outcome, Results, Row, Upload};
+use super::roster::Roster;
+use super::{downloads, owners};
 
-/// A submission with its result.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Upload {
-    pub(super) name: String,
-    pub(super) students: Vec<Student>,
-    /// The name of the upload that supersedes it.
-    pub(super) replaced_by: Option<String>,
-    #[serde(flatten, with = "OutcomeDef")]
-    pub(super) result: Outcome,
+/// The results, and what one command knows about their uploads.
+#[derive(Debug, Default)]
+pub(super) struct Class {
+    pub(super) results: Results,
+    /// The file of `--roster`.
+    pub(super) roster: Option<Roster>,
+    /// The submissions that other shards grade. A new student moves some from shard to shard.
+    pub(super) in_other_shards: BTreeSet<String>,
+    /// The submissions whose latest grade has a temporary doubt, and waits for a new one.
+    regrades: BTreeSet<String>,
 }
 
-type Outcome = Result<Grade, Fault>;
+impl Class {
+    pub(super) fn new(results: Results, roster: Option<Roster>) -> Self {
+        Class { results, roster, ..Class::default() }
+    }
 
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Outcome")]
-enum OutcomeDef {
-    #[serde(rename = "grade")]
-    Ok(Grade),
-    #[serde(rename = "not_graded")]
-    Err(Fault),
-}
-
-impl Results {
-    /// Includes the superseded uploads.
-    pub(super) fn upload_names(&self) -> BTreeSet<&str> {
-        let superseded = self.superseded.iter().map(|upload| &*upload.name);
-        superseded.chain(self.rows().into_keys()).collect()
+    /// Adopts the results of an earlier invocation.
+    pub(super) fn resume(&mut self, mut saved: Results) -> Result<()> {
+        let results = &mut self.results;
+        if (&saved.setup, &saved.shard) != (&results.setup, &results.shard) {
+            bail!(
+                "the saved results are from other tests or options: repeat their options with the \
+                 kit {}, or name a different file",
+                saved.kit
+            );
+        }
+        let uploads = saved.take_uploads();
+        results.isolated &= saved.isolated || uploads.is_empty();
+        results.same = saved.same;
+        results.exports = saved.exports;
+        self.store_uploads(uploads);
+        Ok(())
     }
 
     /// Returns the latest result with a name, whether it counts or not.
@@ -46,27 +50,16 @@ impl Results {
         if self.regrades.contains(name) {
             return Some(Err(&Fault::Pending));
         }
-        if let Some(fault) = self.not_graded.get(name) {
+        if let Some(fault) = self.results.not_graded.get(name) {
             return Some(Err(fault));
         }
-        let superseded = self.superseded.iter().rfind(|upload| upload.name == name);
-        self.grade(name).map(Ok).or(superseded.map(|upload| upload.result.as_ref()))
+        let superseded = self.results.superseded.iter().rfind(|upload| upload.name == name);
+        self.results.grade(name).map(Ok).or(superseded.map(|upload| upload.result.as_ref()))
     }
 
     /// Returns whether an upload with this name waits for the grader.
     pub(super) fn is_pending(&self, name: &str) -> bool {
         matches!(self.latest_result(name), Some(Err(Fault::Pending)))
-    }
-
-    /// Records a Gradescope export as the latest one. A known export keeps its position, so grading
-    /// last week's export again does not make it newer than today's.
-    pub(super) fn add_export(&mut self, export: Option<Export>) {
-        self.exports.extend(export.filter(|export| !self.exports.contains(export)));
-    }
-
-    /// Returns the index of the last export that has an upload.
-    pub(super) fn last_export_with(&self, name: &str) -> Option<usize> {
-        self.exports.iter().rposition(|export| export.submissions.contains_key(name))
     }
 
     /// Adds the submissions of a download to the uploads.
@@ -76,7 +69,7 @@ impl Results {
     /// it newer than her second one. That holds even if a doubt makes the grader run it again.
     pub(super) fn add_entries(&mut self, entries: &[Entry]) {
         let names = BTreeSet::from_iter(entries.iter().map(|entry| &*entry.name));
-        let mut uploads = self.take_uploads();
+        let mut uploads = self.results.take_uploads();
         // An upload without a grade gets another try, perhaps as `ann.zip` after `ann.rar`.
         uploads.retain(|Upload { name, result, .. }| {
             let stem = downloads::archive_stem(name).unwrap_or(name);
@@ -95,8 +88,10 @@ impl Results {
             if is_latest && doubts.any(|doubt| doubt.kind.is_temporary()) {
                 self.regrades.insert(entry.name.clone());
             }
-            if let Some(export) = self.last_export_with(&entry.name) {
-                uploads[at].students.clone_from(&self.exports[export].submissions[&entry.name]);
+            if let Some(export) = self.results.last_export_with(&entry.name) {
+                uploads[at]
+                    .students
+                    .clone_from(&self.results.exports[export].submissions[&entry.name]);
             } else if !entry.students.is_empty() {
                 uploads[at].students.clone_from(&entry.students);
             }
@@ -120,8 +115,8 @@ impl Results {
     /// becomes the latest.
     pub(super) fn overwrite(&mut self, entries: &[Entry]) {
         let digests = BTreeMap::from_iter(entries.iter().map(|it| (&it.name, it.digest())));
-        let mut uploads = self.take_uploads();
-        self.exports.clear();
+        let mut uploads = self.results.take_uploads();
+        self.results.exports.clear();
         uploads.retain(|upload| digests.contains_key(&upload.name));
         uploads.sort_by_key(|upload| upload.has_digest(&digests[&upload.name]));
         self.store_uploads(uploads);
@@ -129,7 +124,7 @@ impl Results {
 
     /// Sets the result of a submission that waits for the grader.
     pub(super) fn set_result(&mut self, name: &str, result: Outcome) {
-        let mut uploads = self.take_uploads();
+        let mut uploads = self.results.take_uploads();
         if self.regrades.remove(name)
             && result.is_ok()
             && let Some(old) = uploads.iter_mut().rfind(|it| it.name == name)
@@ -145,50 +140,33 @@ impl Results {
         self.store_uploads(uploads);
     }
 
-    /// Removes and returns all uploads. Each student's latest upload comes last.
-    pub(super) fn take_uploads(&mut self) -> Vec<Upload> {
-        let mut uploads = take(&mut self.superseded);
-        let students = take(&mut self.students);
-        let grades = take(&mut self.submissions).into_iter().map(|it| (it.name.clone(), Ok(it)));
-        let faults = take(&mut self.not_graded).into_iter().map(|(name, it)| (name, Err(it)));
-        for (name, result) in grades.chain(faults) {
-            // Prefer the export's list, which has the whole team. If Bob has handed in again alone,
-            // `students` no longer lists him for the upload that he shared with Ann.
-            let teams =
-                self.last_export_with(&name).map_or(&students, |at| &self.exports[at].submissions);
-            let students = teams.get(&name).cloned().unwrap_or_default();
-            uploads.push(Upload { name, students, replaced_by: None, result });
-        }
-        uploads
-    }
-
     /// Puts each upload back, among those that count or among the superseded ones.
     pub(super) fn store_uploads(&mut self, uploads: Vec<Upload>) {
-        let successors = owners::superseded_by(&uploads, self);
+        let successors = owners::superseded_by(&uploads, &self.results, self.roster.as_ref());
         let names = Vec::from_iter(uploads.iter().map(|upload| upload.name.clone()));
         for (mut upload, successors) in uploads.into_iter().zip(successors) {
             // A member of a team may have left it, or have handed in again with others.
             let mut members = Vec::from_iter(0..successors.len());
             members.retain(|&at| {
-                successors[at].is_none() && !owners::has_left_team(&upload, at, self)
+                successors[at].is_none() && !owners::has_left_team(&upload, at, &self.results)
             });
             if members.is_empty() || self.in_other_shards.contains(&upload.name) {
                 upload.replaced_by =
                     successors.iter().flatten().next_back().map(|at| names[*at].clone());
-                self.superseded.push(upload);
+                self.results.superseded.push(upload);
                 continue;
             }
             let team =
                 Vec::from_iter(members.iter().filter_map(|at| upload.students.get(*at).cloned()));
             if !team.is_empty() {
-                self.students.insert(upload.name.clone(), team);
+                self.results.students.insert(upload.name.clone(), team);
             }
             match upload.result {
-                Ok(grade) => self.submissions.push(grade),
-                Err(fault) => _ = self.not_graded.insert(upload.name, fault),
+                Ok(grade) => self.results.submissions.push(grade),
+                Err(fault) => _ = self.results.not_graded.insert(upload.name, fault),
             }
         }
-        self.submissions.sort_by(|one, other| one.name.cmp(&other.name));
+        self.results.submissions.sort_by(|one, other| one.name.cmp(&other.name));
     }
 
     /// Warns of uploads that may share an owner, and of superseded ones in this invocation.
@@ -198,8 +176,8 @@ impl Results {
         is_current: impl Fn(&str) -> bool,
     ) -> Vec<String> {
         let mut warnings = Vec::new();
-        if self.gradebook.is_none() {
-            for (number, names) in owners::duplicate_ids(uploads, self) {
+        if self.roster.is_none() {
+            for (number, names) in owners::duplicate_ids(uploads, &self.results) {
                 warnings.push(format!(
                     "{} have the number {number}, and each one counts: add --roster FILE to say \
                      whose they are, or --same EARLIER LATER",
@@ -207,9 +185,10 @@ impl Results {
                 ));
             }
         }
-        for (upload, successors) in uploads.iter().zip(owners::superseded_by(uploads, self)) {
+        let successors = owners::superseded_by(uploads, &self.results, self.roster.as_ref());
+        for (upload, successors) in uploads.iter().zip(successors) {
             for (member, successor) in successors.into_iter().enumerate() {
-                if successor.is_none() && owners::has_left_team(upload, member, self) {
+                if successor.is_none() && owners::has_left_team(upload, member, &self.results) {
                     warnings.push(format!(
                         "{} does not count for {}, whom the newest export lacks",
                         upload.label(),
@@ -221,7 +200,7 @@ impl Results {
                     && (is_current(&upload.name) || is_current(&later.name))
                 {
                     let who = upload.member_name(member).unwrap_or("its student");
-                    let reason = match self.last_export_with(&later.name) {
+                    let reason = match self.results.last_export_with(&later.name) {
                         Some(_) => format!("in a newer export, {who} has {}", later.label()),
                         None => format!("{} is a later upload of {who}", later.name),
                     };
@@ -234,9 +213,10 @@ impl Results {
 
     /// Returns an error if `--same` names a team, whose other members would lose their grade.
     pub(super) fn reject_paired_teams(&self) -> Result<()> {
-        let superseded = self.superseded.iter().map(|upload| (&upload.name, &upload.students));
-        for (name, team) in superseded.chain(&self.students) {
-            if team.len() > 1 && self.same.as_flattened().contains(name) {
+        let superseded =
+            self.results.superseded.iter().map(|upload| (&upload.name, &upload.students));
+        for (name, team) in superseded.chain(&self.results.students) {
+            if team.len() > 1 && self.results.same.as_flattened().contains(name) {
                 bail!("--same names {name}, which belongs to a team and not to one student");
             }
         }
@@ -248,7 +228,7 @@ impl Results {
     /// replace Ann's grade.
     pub(super) fn reject_unnamed_overwrite(&self, entries: &[Entry]) -> Result<()> {
         for entry in entries.iter().filter(|entry| submit::is_default_archive_name(&entry.name)) {
-            if let Some(grade) = self.grade(&entry.name)
+            if let Some(grade) = self.results.grade(&entry.name)
                 && entry.digest().as_ref() != Some(&grade.digest)
             {
                 bail!(
@@ -260,30 +240,6 @@ impl Results {
             }
         }
         Ok(())
-    }
-}
-
-impl Upload {
-    fn new(name: &str, result: Outcome) -> Self {
-        Upload { name: name.to_owned(), students: Vec::new(), replaced_by: None, result }
-    }
-
-    /// Returns the name and the points, for messages.
-    pub(super) fn label(&self) -> String {
-        match &self.result {
-            Ok(grade) => format!("{} with {} points", self.name, grade.points),
-            Err(_) => format!("{} without a grade", self.name),
-        }
-    }
-
-    /// Returns the name of a member, if the upload is that of a team.
-    pub(super) fn member_name(&self, index: usize) -> Option<&str> {
-        (self.students.len() > 1).then(|| self.students[index].label())
-    }
-
-    /// Returns whether it has a grade for the code with this hash.
-    fn has_digest(&self, digest: &Option<String>) -> bool {
-        self.result.as_ref().is_ok_and(|grade| Some(&grade.digest) == digest.as_ref())
     }
 }
 

@@ -123,6 +123,49 @@ fn a_raft_that_keeps_its_state_in_a_static_fails_a_test_of_persistence() {
     }
 }
 
+/// Returns two Rafts with a static: `counter` does not use it, and `memory` restarts from it.
+fn rafts_with_statics() -> Submissions {
+    let class = Submissions::new();
+    let file = "raft/src/raft.rs";
+    let start = "/// The interval at which the ticker";
+    for (name, kind) in [("counter", "u64"), ("memory", "[Bytes; 5]")] {
+        class.copy(name, "plain/raft");
+        let item = format!(
+            "static MEMORY: std::sync::LazyLock<Mutex<{kind}>> =
+            std::sync::LazyLock::new(Mutex::default);\n{start}"
+        );
+        class.edit(name, file, start, &item);
+    }
+    let save = "self.persister.save(codec::encode(&saved),";
+    let store = format!("MEMORY.lock()[self.me] = codec::encode(&saved).into(); {save}");
+    class.edit("memory", file, save, &store);
+    class.edit("memory", file, "= persister.raft_state();", "= MEMORY.lock()[me].clone();");
+    class
+}
+
+/// The first test has a run with processes anyway, and the second one restarts no server.
+#[test]
+fn a_static_earns_no_points_in_any_test_that_restarts_raft() {
+    let tests = ["snapshot_all_crash_3D", "snapshot_basic_3D", "snapshot_init_3D"];
+    let report = rafts_with_statics().grade(&[&tests[..], &["--year=2026", "--by-rate"]].concat());
+    assert_eq!(points(&report), ["counter 12.0", "memory 4.0"], "{report}");
+    let runs = [0, 1].map(|at| [0, 1, 2].map(|it| &report["submissions"][at]["tests"][it]["runs"]));
+    assert_eq!(runs, [[11, 10, 10], [14, 10, 13]], "{report}");
+}
+
+#[test]
+fn a_service_that_fails_only_with_processes_is_in_doubt() {
+    let class = rafts_with_statics();
+    for name in ["counter", "memory"] {
+        class.copy(name, "plain/rsm");
+    }
+    let options = ["rsm:restart_replay_4A", "--year=2026", "--seeds=1"];
+    let report = class.grade_with_status(1, &options);
+    assert_eq!(report["submissions"][0]["doubts"].to_string(), "[]", "{report}");
+    assert_eq!(report["submissions"][1]["doubts"][0]["kind"], "static", "{report}");
+    class.grade(&[&options[..], &["--real=0", "--overwrite"]].concat());
+}
+
 #[test]
 fn a_late_student_joins_the_grades_of_the_class() {
     let class = Submissions::new();

@@ -1,5 +1,7 @@
 //! Tests filling in a roster from a download. Each upload's code is just its points, out of 30.
 
+mod history;
+
 use std::fs;
 use std::path::PathBuf;
 
@@ -8,25 +10,26 @@ use clap::Parser;
 use scripts::lab::handin::archive;
 use tempfile::TempDir;
 
-use super::{FilledRoster, Gradebook};
-use crate::grader::audit::{self, Inventory};
+use super::{Gradebook, GradedRoster};
+use crate::grader::discovery::{self, Inventory};
 use crate::grader::doubts::Kind;
 use crate::grader::options::{Cli, Subcommands};
 use crate::grader::results::{self, Results};
 use crate::grader::uploads::tests::items;
-use crate::grader::{discovery, uploads};
+use crate::grader::{audit, merge, uploads};
 
 struct Class {
     folder: TempDir,
-    results: Results,
+    graded: uploads::Class,
     inventory: Inventory,
 }
 
 impl Class {
     fn new(files: &[(&str, &str)]) -> Self {
         let results = Results { format: results::FORMAT_VERSION, ..Results::default() };
+        let graded = uploads::Class::new(results, None);
         let mut class =
-            Class { folder: tempfile::tempdir().unwrap(), results, inventory: Inventory::new() };
+            Class { folder: tempfile::tempdir().unwrap(), graded, inventory: Inventory::new() };
         class.grade(files);
         class
     }
@@ -42,18 +45,20 @@ impl Class {
         }
         fs::write(self.path("download.zip"), archive::zip(&files)).unwrap();
         let download = discovery::find(&self.path("download.zip"), true, &[]).unwrap();
-        self.results.add_export(download.export);
-        uploads::tests::grade(&mut self.results, &download.entries, usize::MAX);
+        self.graded.results.add_export(download.export);
+        uploads::tests::grade(&mut self.graded, &download.entries, usize::MAX);
         self.inventory = download.inventory;
         self.save();
     }
 
     fn save(&self) {
-        fs::write(self.path("grades.json"), serde_json::to_vec(&self.results).unwrap()).unwrap();
+        fs::write(self.path("grades.json"), serde_json::to_vec(&self.graded.results).unwrap())
+            .unwrap();
     }
 
-    /// Runs `lab merge`, and returns its exit status and the file for import.
+    /// Runs `lab merge` without an earlier copy, and returns its exit status and the file for import.
     fn merge(&self, roster: &[u8], options: &[&str]) -> Result<(u8, Vec<u8>)> {
+        fs::write(self.path("roster-graded.csv"), "")?;
         let [json, path, reports] =
             ["grades.json", "roster.csv", "reports"].map(|it| self.path(it).display().to_string());
         fs::write(&path, roster)?;
@@ -61,7 +66,7 @@ impl Class {
         let Subcommands::Merge { parts, files } = Cli::parse_from(words.concat()).command else {
             unreachable!()
         };
-        Ok((results::merge(&parts, &files)? as u8, fs::read(self.path("roster-graded.csv"))?))
+        Ok((merge::run(&parts, &files)? as u8, fs::read(self.path("roster-graded.csv"))?))
     }
 
     /// In the sheet, `<20>` is an empty cell that must become 20.
@@ -79,7 +84,7 @@ pub(in crate::grader) fn fill(
     downloads: &[&[(&str, &str)]],
     roster: &str,
     options: &[&str],
-) -> FilledRoster {
+) -> GradedRoster {
     let mut class = Class::new(downloads[0]);
     for download in &downloads[1..] {
         class.grade(download);
@@ -88,9 +93,8 @@ pub(in crate::grader) fn fill(
     fs::write(&path, roster).unwrap();
     let words = [&["lab", "merge", "-", "--roster", &path, "--column", "Lab"], options].concat();
     let Subcommands::Merge { files, .. } = Cli::parse_from(words).command else { unreachable!() };
-    let mut results = Results { gradebook: Gradebook::open(&files).unwrap(), ..class.results };
-    let uploads = results.take_uploads();
-    results.gradebook.as_ref().unwrap().fill(&uploads, &results)
+    let uploads = class.graded.results.take_uploads();
+    Gradebook::open(&files).unwrap().unwrap().fill(&uploads, &class.graded.results).unwrap()
 }
 
 #[test]
@@ -108,7 +112,7 @@ fn only_placeholders_are_replaced_by_default() {
         ("N/A", &[], "N/A", false),
     ] {
         let filled = fill(&[&[("7.zip", "15")]], &format!("ID,Lab\n7,{old}"), options);
-        assert_eq!((filled.table.get(1, 1), filled.is_complete), (new, is_complete));
+        assert_eq!((filled.sheet.table.get(1, 1), filled.is_complete), (new, is_complete));
         assert!(filled.messages.contains(&"30 points = 30 in \"Lab\"".to_owned()));
     }
 }
@@ -125,88 +129,16 @@ fn the_grader_replaces_only_its_own_grade_for_an_earlier_upload() {
         (&["--replace-grades"], ["100", "100", "50", "10"], true),
     ] {
         let filled = fill(&[&first, &second], roster, options);
-        let actual = [1, 2, 3, 4].map(|row| filled.table.get(row, 2));
+        let actual = [1, 2, 3, 4].map(|row| filled.sheet.table.get(row, 2));
         assert_eq!((actual, filled.is_complete), (cells, is_complete), "{options:?}");
     }
 }
 
 #[test]
-fn a_grade_that_is_edited_in_the_copy_stays() {
-    let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "6"), ("c.zip", "9")]);
-    let roster = b"ID,Grade,Notes\na,,\nb,,\nc,8,\n007,,\n";
-    let merge = |class: &Class, options: &[&str]| {
-        let (status, copy) = class.merge(roster, options).unwrap();
-        (status, String::from_utf8(copy).unwrap().replace("ID,Grade,Notes\n", ""))
-    };
-    assert_eq!(merge(&class, &[]), (1, "a,30,\nb,6,\nc,8,\n007,,\n".into()));
-    // A spreadsheet has sorted the rows, and changed the notation.
-    let edited = "ID;Grade;Notes\n7;5;\nc;7;\nb;6,00;\na;25;late\n";
-    fs::write(class.path("roster-graded.csv"), edited).unwrap();
-    class.grade(&[("b.zip", "12")]);
-    for (options, status) in [(&[][..], 1), (&["--keep-grades"], 0), (&["--overwrite"], 1)] {
-        assert_eq!(merge(&class, options), (status, "a,25,late\nb,12,\nc,7,\n007,5,\n".into()));
-    }
-    for options in [&["--replace-grades"][..], &["--replace-grades", "--overwrite"]] {
-        assert_eq!(merge(&class, options), (0, "a,30,late\nb,12,\nc,9,\n007,5,\n".into()));
-    }
-    // The instructor refuses the second upload.
-    fs::write(class.path("roster-graded.csv"), "ID,Grade\nb,6\n").unwrap();
-    assert_eq!(merge(&class, &["--keep-grades"]).1, "a,30,\nb,6,\nc,8,\n007,,\n");
-    assert_eq!(merge(&class, &[]).1, "a,30,\nb,6,\nc,8,\n007,,\n");
-}
-
-#[test]
-fn an_edit_without_a_place_in_the_new_copy_is_reported_and_backed_up() {
-    for (edited, sheet) in [
-        ("ID,Grade\na,25\n", "ID,Grade\na,28\nb,\n"),
-        ("ID,Grade\na,30\nb,25\n", "ID,Grade\na,<30>\n"),
-        ("ID,Grade\na,25,5\n", "ID,Grade\na,<30>\nb,\n"),
-    ] {
-        let class = Class::new(&[("a.zip", "30")]);
-        class.assert_fills(&[], 0, "ID,Grade\na,<30>\nb,\n");
-        fs::write(class.path("roster-graded.csv"), edited).unwrap();
-        class.assert_fills(&["--keep-grades"], 1, sheet);
-        assert_eq!(fs::read_to_string(class.path("roster-graded.csv.~1~")).unwrap(), edited);
-    }
-}
-
-#[test]
-fn a_stored_copy_keeps_each_number_that_may_be_an_edit() {
-    let origins = r#"{"parts":["2A"],"cells":[[["a","Grade"],{"roster":"","written":"25"}],
-        [["b","Grade"],{"roster":"","written":null}]]}"#;
-    // Earlier releases wrote no hidden file.
-    for (origins, sheet) in [(None, "a,<25>\nb,<12>"), (Some(origins), "a,<30>\nb,<6>")] {
-        let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "6")]);
-        class.grade(&[("b.zip", "12")]);
-        fs::write(class.path("roster-graded.csv"), "ID,Grade\na,25\nb,6\n").unwrap();
-        if let Some(origins) = origins {
-            fs::write(class.path(".roster-graded.csv.json"), origins).unwrap();
-        }
-        class.assert_fills(&["--keep-grades"], 0, &format!("ID,Grade\n{sheet}\n"));
-    }
-}
-
-#[test]
-fn an_edit_survives_an_import_but_never_reaches_another_lab() {
-    let mut class = Class::new(&[("a.zip", "30")]);
-    let set_part = |class: &mut Class, part: &str| {
-        let test = results::TestGrade { part: part.to_owned(), ..Default::default() };
-        class.results.submissions[0].tests = vec![test];
-        class.save();
-    };
-    set_part(&mut class, "2A");
-    class.assert_fills(&[], 0, "ID,Grade\na,<30>\n");
-    fs::write(class.path("roster-graded.csv"), "ID,Grade\na,25\n").unwrap();
-    let imported = class.merge(b"ID,Grade\na,30\n", &["--keep-grades"]).unwrap();
-    assert_eq!(imported, (0, b"ID,Grade\na,25\n".to_vec()));
-    set_part(&mut class, "3A");
-    class.assert_fills(&["--keep-grades"], 1, "ID,Grade\na,<30>\n");
-}
-
-#[test]
 fn a_result_in_doubt_changes_no_cell() {
     let mut class = Class::new(&[("a.zip", "30"), ("c.zip", "15")]);
-    class.results.submissions[0].doubts = Some(vec![Kind::Static.because("it has a static")]);
+    class.graded.results.submissions[0].doubts =
+        Some(vec![Kind::Static.because("it has a static")]);
     class.save();
     for options in [&[][..], &["--keep-grades"], &["--replace-grades"]] {
         class.assert_fills(options, 1, "ID,Team,Grade\na,Red,7\nb,Red,\nc,,<15>\n");
@@ -220,10 +152,10 @@ fn a_result_in_doubt_changes_no_cell() {
 #[test]
 fn grades_with_different_totals_change_no_cell() {
     let mut class = Class::new(&[("a.zip", "30"), ("b.zip", "30")]);
-    class.results.submissions[1].of = 60.0;
+    class.graded.results.submissions[1].of = 60.0;
     class.save();
     class.assert_fills(&[], 1, "ID,Grade [100]\na,\nb,\n");
-    class.results.submissions[1].doubts = Some(vec![Kind::Solution.because("it is ours")]);
+    class.graded.results.submissions[1].doubts = Some(vec![Kind::Solution.because("it is ours")]);
     class.save();
     class.assert_fills(&[], 1, "ID,Grade [100]\na,\nb,\n");
 }
@@ -359,7 +291,7 @@ fn a_placeholder_for_a_team_shares_no_grade() {
         for team in values.split('|') {
             let filled = fill(&[&[("a.zip", "15")]], &format!("ID,Team\na,{team}\nb,{team}"), &[]);
             let has_remedy = filled.messages.iter().any(|it| it.contains("rename the team"));
-            let actual = (filled.table.get(2, 2), filled.is_complete, has_remedy);
+            let actual = (filled.sheet.table.get(2, 2), filled.is_complete, has_remedy);
             assert_eq!(actual, (cell, is_complete, !is_complete), "{team}");
         }
     }
@@ -380,7 +312,7 @@ fn classroom_50_has_logins_and_staff() {
     let roster = "username,first_name,last_name,email,section,github_id,role\n\
         Ann-Lee,,,,,1,student\nlee,,,,,2,ta\ncy,,,,,3,\ndi,,,,,4,teacher\ned,,,,,,hta\n,,,f@x,,,\n";
     let filled = fill(&[&download], roster, &[]);
-    assert_eq!([1, 2, 3, 4].map(|row| filled.table.get(row, 7)), ["1", "2", "3", ""]);
+    assert_eq!([1, 2, 3, 4].map(|row| filled.sheet.table.get(row, 7)), ["1", "2", "3", ""]);
     assert_eq!(filled.messages[0], "warning: f@x keeps the old value: no upload");
     assert!(filled.is_complete && filled.messages[2].ends_with(" 3 of 4 students"));
     for other in ["username,id", "username,GitHub ID", "username,github_username,github_id"] {
@@ -535,11 +467,11 @@ fn the_newest_gradescope_export_decides() {
         class.assert_fills(&[], 1, sheet);
         class.assert_fills(&[], 0, &sheet.replace("Ned,3,ned@x,,60.0\n", ""));
     }
-    assert!(class.results.superseded.iter().any(|it| it.name == "Ned, Sam (submission_21)"));
+    assert!(class.graded.results.superseded.iter().any(|it| it.name == "Ned, Sam (submission_21)"));
     let of_course = "Email,A,A - Max Points,B,B - Max Points\nsam@x,1,9,<2>,3\n";
     class.assert_fills(&["--column", "B"], 1, of_course);
-    let uploads = class.results.take_uploads();
-    let warnings = class.results.warnings(&uploads, |_| true).join("\n");
+    let uploads = class.graded.results.take_uploads();
+    let warnings = class.graded.warnings(&uploads, |_| true).join("\n");
     let change =
         "30 points does not count: in a newer export, Sam has Kim, Sam (submission_6) with 20";
     assert!(warnings.contains(change), "{warnings}");
@@ -557,8 +489,8 @@ fn merge_refuses_exports_that_disagree() {
 fn the_audit_finds_a_missing_folder_and_a_lost_member() {
     let mut class = Class::new(&FIRST_EXPORT[1..]);
     class.assert_fills(&[], 1, "Email,Grade\nkim@x,<20>\nned@home,<30>\nsam@x,<30>\n");
-    class.results.students.get_mut("Ned, Sam (submission_21)").unwrap().pop();
-    let missing = audit::find_missing(&class.inventory, &class.results);
+    class.graded.results.students.get_mut("Ned, Sam (submission_21)").unwrap().pop();
+    let missing = audit::find_missing(&class.inventory, &class.graded);
     assert_eq!(missing, ["submission_20", "Eve of submission_20", "Sam of submission_21"]);
 }
 

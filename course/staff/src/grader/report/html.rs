@@ -8,7 +8,7 @@ use crate::grader::results::{Grade, Results, TestGrade};
 const HTML_HEADER: &str = include_str!("page.html");
 
 /// Returns the results as a page: a table of all submissions, and a table for each one.
-pub(super) fn to_html(results: &Results) -> String {
+pub(crate) fn to_html(results: &Results) -> String {
     let mut text = HTML_HEADER.to_owned();
     let _ =
         writeln!(text, "<p>The labs of {}, with the kit {}.", results.year, escape(&results.kit));

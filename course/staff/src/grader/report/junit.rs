@@ -7,7 +7,7 @@ use super::score_reason;
 use crate::grader::results::Results;
 
 /// Returns the results as JUnit XML, with a suite for each submission.
-pub(super) fn to_junit(results: &Results) -> String {
+pub(crate) fn to_junit(results: &Results) -> String {
     let not_graded = Tally { test: "not graded".to_owned(), ..Tally::default() };
     let mut suites = Vec::new();
     for (name, row) in results.rows() {

@@ -7,13 +7,10 @@ use handout::checkout;
 use toolbox::runner::results::FailureRecord;
 use toolbox::runner::{Failure, Run};
 
-use super::files::report_file_name;
-use super::html::to_html;
-use super::junit::to_junit;
 use super::*;
-use crate::grader::csv_report;
-use crate::grader::doubts;
+use crate::grader::outputs::report_file_name;
 use crate::grader::results::Fault;
+use crate::grader::{csv_report, doubts, session};
 
 /// A submission with a test that passed, one that failed, and one that did not compile.
 pub(in crate::grader) fn sample_grade() -> Grade {
@@ -61,12 +58,12 @@ fn a_student_gets_the_diagnosis_and_the_command() {
 #[test]
 fn a_static_and_a_replay_that_needs_linux_are_named() {
     let mut tests = sample_grade().tests;
-    assert_eq!(doubts::of_runs(&tests, false), []);
+    assert_eq!(session::doubts(&tests, false), []);
     assert!(!failure_details(&tests[1]).contains("Linux"));
     let finding = tests[1].tally.failures[0].finding.get_or_insert_default();
     finding.shared_static = Some("IDS (a.rs:1)".to_owned());
     finding.needs_linux = true;
-    let [doubt] = &doubts::of_runs(&tests, false)[..] else { panic!("there is one doubt") };
+    let [doubt] = &session::doubts(&tests, false)[..] else { panic!("there is one doubt") };
     assert!(doubt.reason.ends_with("share the static IDS (a.rs:1)"));
     assert!(failure_details(&tests[1]).contains("replays only on Linux"));
 }
@@ -74,7 +71,7 @@ fn a_static_and_a_replay_that_needs_linux_are_named() {
 #[test]
 fn missing_runs_and_a_busy_machine_are_doubts() {
     let kinds = |test, is_stopped| {
-        Vec::from_iter(doubts::of_runs(&[test], is_stopped).iter().map(|doubt| doubt.kind))
+        Vec::from_iter(session::doubts(&[test], is_stopped).iter().map(|doubt| doubt.kind))
     };
     assert_eq!(kinds(TestGrade::default(), true), [doubts::Kind::TimeLimit]);
     let cut = TestGrade { is_cut_short: true, ..TestGrade::default() };

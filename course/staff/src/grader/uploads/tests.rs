@@ -10,6 +10,7 @@ use scripts::lab::handin::submission::Submission;
 use super::*;
 use crate::grader::discovery::Download;
 use crate::grader::doubts::Kind;
+use crate::grader::downloads::Student;
 use crate::grader::{audit, csv_report, discovery, downloads, gradebook};
 
 /// Returns a submission with one source file.
@@ -21,9 +22,9 @@ fn entry(name: &str, code: &str) -> Entry {
 
 /// Does what `lab grade --resume` does, and stops after `limit` submissions. The code is the number
 /// of its points.
-pub(in crate::grader) fn grade(results: &mut Results, entries: &[Entry], limit: usize) {
-    results.add_entries(entries);
-    let pending = Vec::from_iter(entries.iter().filter(|entry| results.is_pending(&entry.name)));
+pub(in crate::grader) fn grade(graded: &mut Class, entries: &[Entry], limit: usize) {
+    graded.add_entries(entries);
+    let pending = Vec::from_iter(entries.iter().filter(|entry| graded.is_pending(&entry.name)));
     for entry in pending.into_iter().take(limit) {
         let code = entry.code.as_ref().map_err(|_| Fault::Packing("it is damaged".into()));
         let grade = code.map(|code| Grade {
@@ -33,23 +34,24 @@ pub(in crate::grader) fn grade(results: &mut Results, entries: &[Entry], limit: 
             digest: entry.digest().unwrap(),
             ..Grade::default()
         });
-        results.set_result(&entry.name, grade);
+        graded.set_result(&entry.name, grade);
     }
-    *results = serde_json::from_str(&serde_json::to_string(results).unwrap()).unwrap();
+    let stored = serde_json::to_string(&graded.results).unwrap();
+    *graded = Class::new(serde_json::from_str(&stored).unwrap(), None);
 }
 
-fn points(results: &Results) -> Vec<f64> {
-    results.submissions.iter().map(|grade| grade.points).collect()
+fn points(graded: &Class) -> Vec<f64> {
+    graded.results.submissions.iter().map(|grade| grade.points).collect()
 }
 
 /// Returns the points of all grades in the JSON file, also of those that do not count.
-fn stored_points(results: &Results) -> BTreeSet<usize> {
-    let superseded = results.superseded.iter().flat_map(|upload| &upload.result);
-    superseded.chain(&results.submissions).map(|grade| grade.points as usize).collect()
+fn stored_points(graded: &Class) -> BTreeSet<usize> {
+    let superseded = graded.results.superseded.iter().flat_map(|upload| &upload.result);
+    superseded.chain(&graded.results.submissions).map(|grade| grade.points as usize).collect()
 }
 
 /// Returns a seeded generator of numbers below a limit.
-fn seeded_rng(seed: u64) -> impl FnMut(usize) -> usize {
+pub(in crate::grader) fn seeded_rng(seed: u64) -> impl FnMut(usize) -> usize {
     let mut calls = 0;
     move |limit| {
         calls += 1;
@@ -110,10 +112,10 @@ fn random_export(below: &mut impl FnMut(usize) -> usize) -> (Download, Vec<(Stri
     (discovery::find(folder.path(), true, &[]).unwrap(), expected)
 }
 
-fn grade_and_audit(results: &mut Results, download: Download, limit: usize, seed: u64) {
-    results.add_export(download.export);
-    grade(results, &download.entries, limit);
-    assert_eq!(audit::find_missing(&download.inventory, results), [""; 0], "seed {seed}");
+fn grade_and_audit(graded: &mut Class, download: Download, limit: usize, seed: u64) {
+    graded.results.add_export(download.export);
+    grade(graded, &download.entries, limit);
+    assert_eq!(audit::find_missing(&download.inventory, graded), [""; 0], "seed {seed}");
 }
 
 /// Checks each cell of a random Canvas roster with old grades, teams, placeholders for teams,
@@ -188,7 +190,7 @@ fn check_random_roster(seed: u64) {
             ([new], _) => (*new, Some(format!("from {old} to {new}"))),
             _ => (*old, Some("keeps the old value".to_owned())),
         };
-        assert_eq!(filled.table.get(row, 3), cell, "{name}, {context}");
+        assert_eq!(filled.sheet.table.get(row, 3), cell, "{name}, {context}");
         let mut lines = filled.messages.iter().filter(|line| line.contains(&format!("{name}, ")));
         for line in lines.clone().filter(|line| line.contains(" shares ")) {
             assert!(line.ends_with(&format!("in the team {team:?}")), "{name}, {context}");
@@ -219,44 +221,46 @@ fn no_upload_is_lost_and_every_order_gives_the_same_sheet() {
         };
         let mut sheets = BTreeSet::new();
         for _ in 0..4 {
-            let mut results = Results::default();
+            let mut graded = Class::default();
             let mut waiting = Vec::from_iter(0..names.len());
             while !waiting.is_empty() {
                 let mut chosen = vec![waiting[below(waiting.len())]];
                 chosen.extend((0..below(5)).map(|_| below(names.len())));
-                let before = stored_points(&results);
+                let before = stored_points(&graded);
                 let is_interrupted = below(3) == 0;
                 let limit = if is_interrupted { below(3) } else { usize::MAX };
                 let download = download(&scratch.path().join("class"), &chosen);
-                grade_and_audit(&mut results, download, limit, seed);
-                assert!(stored_points(&results).is_superset(&before), "seed {seed}");
+                grade_and_audit(&mut graded, download, limit, seed);
+                assert!(stored_points(&graded).is_superset(&before), "seed {seed}");
                 waiting.retain(|at| is_interrupted || !chosen.contains(at));
-                waiting.extend(chosen.iter().filter(|at| results.is_pending(&names[**at])));
+                waiting.extend(chosen.iter().filter(|at| graded.is_pending(&names[**at])));
             }
             assert_eq!(
-                results.upload_names(),
+                graded.results.upload_names(),
                 names.iter().map(String::as_str).collect(),
                 "seed {seed}"
             );
             let intact = (0..names.len()).filter(|at| !is_damaged[*at]);
-            assert_eq!(stored_points(&results), intact.collect(), "seed {seed}");
+            assert_eq!(stored_points(&graded), intact.collect(), "seed {seed}");
             let last = class.iter().flat_map(|own| own.iter().rfind(|it| !is_damaged[number(it)]));
-            let counting = BTreeSet::from_iter(results.submissions.iter().map(|it| &it.name));
+            let counting =
+                BTreeSet::from_iter(graded.results.submissions.iter().map(|it| &it.name));
             assert_eq!(counting, last.collect(), "seed {seed}");
-            sheets.insert(String::from_utf8(csv_report::csv(&results)).unwrap());
+            sheets.insert(String::from_utf8(csv_report::csv(&graded.results)).unwrap());
         }
         assert_eq!(sheets.len(), 1, "seed {seed}: {sheets:#?}");
 
-        let mut results = Results::default();
+        let mut graded = Class::default();
         for _ in 0..2 {
             let (export, expected) = random_export(&mut below);
-            grade_and_audit(&mut results, export, usize::MAX, seed);
+            grade_and_audit(&mut graded, export, usize::MAX, seed);
             for (email, points) in expected {
-                let mut rows = Vec::from_iter(&results.students);
+                let mut rows = Vec::from_iter(&graded.results.students);
                 rows.retain(|(_, team)| team.iter().any(|it| it.email.as_ref() == Some(&email)));
-                let own = rows.iter().map(|(name, _)| results.grade(name).unwrap().points);
+                let own = rows.iter().map(|(name, _)| graded.results.grade(name).unwrap().points);
                 assert_eq!(Vec::from_iter(own), [points], "seed {seed}: {email}");
-                let teams = results.submissions.iter().filter(|grade| grade.points == points);
+                let teams =
+                    graded.results.submissions.iter().filter(|grade| grade.points == points);
                 assert_eq!(teams.count(), 1, "seed {seed}: a former teammate of {email} counts");
             }
         }
@@ -299,12 +303,12 @@ fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
         let mut names = Vec::from_iter(class.split(' '));
         let last = names[names.len() - 1];
         for _ in 0..2 {
-            let mut results = Results::default();
-            names.iter().for_each(|name| grade(&mut results, &[entry(name, "1")], 1));
-            assert!(results.grade(last).is_some(), "{names:?}");
-            assert_eq!(results.submissions.len(), counting, "{names:?}");
+            let mut graded = Class::default();
+            names.iter().for_each(|name| grade(&mut graded, &[entry(name, "1")], 1));
+            assert!(graded.results.grade(last).is_some(), "{names:?}");
+            assert_eq!(graded.results.submissions.len(), counting, "{names:?}");
             assert_eq!(
-                owners::duplicate_ids(&results.take_uploads(), &results).len(),
+                owners::duplicate_ids(&graded.results.take_uploads(), &graded.results).len(),
                 duplicate_ids,
                 "{names:?}"
             );
@@ -315,60 +319,63 @@ fn an_upload_replaces_only_an_earlier_one_of_the_same_student() {
 
 #[test]
 fn changed_code_with_the_same_name_counts_once_it_has_a_grade() {
-    let mut results = Results::default();
-    grade(&mut results, &[entry("ann", "1")], 1);
-    grade(&mut results, &[entry("ann", "2")], 0);
-    let sheet = String::from_utf8(csv_report::csv(&results)).unwrap();
+    let mut graded = Class::default();
+    grade(&mut graded, &[entry("ann", "1")], 1);
+    grade(&mut graded, &[entry("ann", "2")], 0);
+    let sheet = String::from_utf8(csv_report::csv(&graded.results)).unwrap();
     assert!(sheet.contains("\nann,1,30,a later upload is not graded: "), "{sheet}");
-    grade(&mut results, &[entry("ann", "2")], 1);
-    assert_eq!((points(&results), stored_points(&results)), (vec![2.0], [1, 2].into()));
+    grade(&mut graded, &[entry("ann", "2")], 1);
+    assert_eq!((points(&graded), stored_points(&graded)), (vec![2.0], [1, 2].into()));
 }
 
 #[test]
 fn a_repeated_upload_keeps_its_position() {
     for [old, new] in [["bob"; 2], ["B_7_assignsubmission_file_z", "B_7_assignsubmission_file_a"]] {
         let class = [entry(old, "1"), entry("cy", "3")];
-        let mut results = Results::default();
-        grade(&mut results, &class, 2);
-        grade(&mut results, &[entry(new, "2")], 1);
-        grade(&mut results, &class, 0);
-        assert_eq!((points(&results), results.not_graded.len()), (vec![2.0, 3.0], 0));
-        assert_eq!(results.outdated_entries(&class), Vec::from_iter((old == new).then_some(old)));
-        results.overwrite(&class);
-        grade(&mut results, &class, 0);
-        assert_eq!((points(&results), results.outdated_entries(&class)), (vec![1.0, 3.0], vec![]));
+        let mut graded = Class::default();
+        grade(&mut graded, &class, 2);
+        grade(&mut graded, &[entry(new, "2")], 1);
+        grade(&mut graded, &class, 0);
+        assert_eq!((points(&graded), graded.results.not_graded.len()), (vec![2.0, 3.0], 0));
+        assert_eq!(graded.outdated_entries(&class), Vec::from_iter((old == new).then_some(old)));
+        graded.overwrite(&class);
+        grade(&mut graded, &class, 0);
+        assert_eq!((points(&graded), graded.outdated_entries(&class)), (vec![1.0, 3.0], vec![]));
     }
 }
 
 #[test]
 fn an_upload_in_doubt_is_graded_again_in_its_position() {
     let in_doubt = |name, kind: Kind| {
-        let mut results = Results::default();
-        grade(&mut results, &[entry(name, "1")], 1);
-        results.submissions[0].doubts = Some(vec![kind.because("it may be wrong")]);
-        results
+        let mut graded = Class::default();
+        grade(&mut graded, &[entry(name, "1")], 1);
+        graded.results.submissions[0].doubts = Some(vec![kind.because("it may be wrong")]);
+        graded
     };
     for [old, new] in [["ann"; 2], ["B_7_assignsubmission_file_z", "B_7_assignsubmission_file_a"]] {
-        let mut results = in_doubt(old, Kind::Load);
-        grade(&mut results, &[entry(new, "2")], 1);
-        grade(&mut results, &[entry(old, "1")], 1);
-        assert_eq!((points(&results), results.superseded.len()), (vec![2.0], 1), "{old}");
+        let mut graded = in_doubt(old, Kind::Load);
+        grade(&mut graded, &[entry(new, "2")], 1);
+        grade(&mut graded, &[entry(old, "1")], 1);
+        assert_eq!((points(&graded), graded.results.superseded.len()), (vec![2.0], 1), "{old}");
     }
     for (kind, doubts) in [(Kind::Load, 0), (Kind::TimeLimit, 0), (Kind::Year, 1)] {
-        let mut results = in_doubt("lab2-handin", kind);
+        let mut graded = in_doubt("lab2-handin", kind);
         let same = [entry("lab2-handin", "1")];
-        results.reject_unnamed_overwrite(&same).unwrap();
-        grade(&mut results, &same, 1);
-        assert_eq!((results.submissions[0].doubts().len(), results.superseded.len()), (doubts, 0));
+        graded.reject_unnamed_overwrite(&same).unwrap();
+        grade(&mut graded, &same, 1);
+        assert_eq!(
+            (graded.results.submissions[0].doubts().len(), graded.results.superseded.len()),
+            (doubts, 0)
+        );
     }
 }
 
 #[test]
 fn a_retry_may_change_only_the_archive_extension() {
-    let mut results = Results::default();
-    grade(&mut results, &[entry("bob.rar", "1"), entry("bob.smith", "2")], 0);
-    grade(&mut results, &[entry("bob", "3")], 1);
-    assert_eq!(results.upload_names(), ["bob", "bob.smith"].into());
+    let mut graded = Class::default();
+    grade(&mut graded, &[entry("bob.rar", "1"), entry("bob.smith", "2")], 0);
+    grade(&mut graded, &[entry("bob", "3")], 1);
+    assert_eq!(graded.results.upload_names(), ["bob", "bob.smith"].into());
 }
 
 #[test]
@@ -381,15 +388,19 @@ fn the_instructor_can_join_students() {
         ("ann anne", "ann anne anne ann", [0.0]),
         ("by-mail doe_55_10_a", "doe_55_10_a by-mail", [0.0]),
     ] {
-        let mut results = Results::default();
+        let mut graded = Class::default();
         for (at, name) in class.split(' ').enumerate() {
-            grade(&mut results, &[entry(name, &at.to_string())], 1);
+            grade(&mut graded, &[entry(name, &at.to_string())], 1);
         }
         let words = Vec::from_iter(same.split(' ').map(str::to_owned));
-        results.same = manual_pairs(&words, &results.upload_names()).unwrap();
-        grade(&mut results, &[], 0);
-        assert_eq!(points(&results), expected, "{class}");
-        assert_eq!(owners::duplicate_ids(&results.take_uploads(), &results), [], "{class}");
+        graded.results.same = manual_pairs(&words, &graded.results.upload_names()).unwrap();
+        grade(&mut graded, &[], 0);
+        assert_eq!(points(&graded), expected, "{class}");
+        assert_eq!(
+            owners::duplicate_ids(&graded.results.take_uploads(), &graded.results),
+            [],
+            "{class}"
+        );
     }
 }
 
@@ -413,18 +424,18 @@ fn the_metadata_joins_students_by_id_or_address() {
         ("Doe", "Doe", 1),
         ("A,1 B,2", "B,2 C,3", 3),
     ] {
-        let mut results = Results::default();
-        grade(&mut results, &[upload("10", later)], 1);
-        grade(&mut results, &[upload("9", earlier)], 1);
-        assert!(points(&results).contains(&10.0), "{earlier}, {later}");
-        assert_eq!(results.students.values().flatten().count(), rows, "{earlier}, {later}");
+        let mut graded = Class::default();
+        grade(&mut graded, &[upload("10", later)], 1);
+        grade(&mut graded, &[upload("9", earlier)], 1);
+        assert!(points(&graded).contains(&10.0), "{earlier}, {later}");
+        assert_eq!(graded.results.students.values().flatten().count(), rows, "{earlier}, {later}");
     }
 }
 
 #[test]
 fn a_default_archive_name_cannot_replace_a_grade() {
     let rejection = |name, code| {
-        let mut saved = Results::default();
+        let mut saved = Class::default();
         grade(&mut saved, &[entry(name, "1")], 1);
         saved.reject_unnamed_overwrite(&[entry(name, code)]).err().map(|error| error.to_string())
     };

@@ -1,0 +1,192 @@
+//! Merges the roster with the last version of its graded copy, cell by cell.
+//!
+//! The side that has changed a cell wins. If both have, the roster wins. The rows, and the cells that
+//! identify a student, always follow the roster. A value that the grader or the instructor has
+//! entered into the copy never disappears without a message.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::origins::{Labs, Origin, Origins, Place, cell_names};
+use crate::grader::grade_column::{Cell, is_same};
+use crate::grader::roster::{Field, Roster};
+
+/// The next version of the copy.
+pub(crate) struct GradedRoster {
+    /// The roster with the merged cells. The columns that only the copy has come last.
+    pub(crate) sheet: Roster,
+    /// The lines to print for the instructor.
+    pub(crate) messages: Vec<String>,
+    /// Whether no entered value is lost, every upload has an owner, and no cell is in doubt.
+    pub(crate) is_complete: bool,
+    /// Whether the last version has something that the instructor may want back.
+    pub(crate) needs_backup: bool,
+    /// Without the hidden file, any value may be an edit, or the grader's own.
+    pub(super) has_origins: bool,
+    pub(super) labs: Labs,
+    origins: BTreeMap<Place, Origin>,
+}
+
+/// A cell of the last version.
+struct OldCell<'a> {
+    student: String,
+    heading: &'a str,
+    value: &'a str,
+    origin: Option<&'a Origin>,
+}
+
+pub(super) fn merge(roster: &Roster, copy: &Roster, stored: &Origins) -> GradedRoster {
+    let mut merged = GradedRoster::new(roster);
+    merged.labs.clone_from(&stored.labs);
+    merged.has_origins = !stored.cells.is_empty();
+    // The title follows the roster too.
+    merged.needs_backup = !copy.table.title().is_subset(&roster.table.title());
+    let origins = BTreeMap::from_iter(stored.cells.iter().map(|(name, origin)| (name, origin)));
+    let names = cell_names(copy);
+    let rows = match_rows(roster, copy);
+    let mut free_columns = Vec::from_iter(roster.table.headings().iter().enumerate());
+    for (at, heading) in copy.table.headings().iter().map(|it| it.trim()).enumerate() {
+        let mut cells = Vec::new();
+        for (&old_row, &row) in &rows {
+            // The key of a row changes if the instructor adds a column such as `Email` to the copy.
+            let origin = origins.get(&names[&(old_row, at)]);
+            let origin = origin.or_else(|| origins.get(&(roster.key(row?), heading.to_owned())));
+            let student = copy.label(old_row);
+            let value = copy.table.get(old_row, at);
+            cells.push((row, OldCell { student, heading, value, origin: origin.copied() }));
+        }
+        let found = free_columns.iter().position(|(_, other)| other.trim() == heading);
+        let mut column = found.map(|found| free_columns.remove(found).0);
+        let was_in_roster = cells.iter().flat_map(|it| it.1.origin).any(|it| it.roster.is_some());
+        let is_blank = heading.is_empty() && cells.iter().all(|it| it.1.value.is_empty());
+        if column.is_none() && !was_in_roster && !is_blank {
+            column = Some(merged.sheet.table.add_column(heading));
+        }
+        let identifies = found.is_some() && Field::from_heading(heading).is_some();
+        for (row, cell) in cells {
+            if row.is_some() || !identifies {
+                merged.merge_cell(cell, row.zip(column), identifies);
+            }
+        }
+    }
+    merged
+}
+
+/// Returns the roster's row for each row of the copy.
+fn match_rows(roster: &Roster, copy: &Roster) -> BTreeMap<usize, Option<usize>> {
+    let mut free = BTreeSet::from_iter(roster.table.filled_rows().map(|it| (roster.key(it), it)));
+    let mut rows = BTreeMap::new();
+    for old_row in copy.table.filled_rows() {
+        let key = copy.key(old_row);
+        let same = free.extract_if((key.clone(), 0)..(key, usize::MAX), |_| true).next();
+        rows.insert(old_row, same.map(|(_, row)| row));
+    }
+    for (&old_row, row) in rows.iter_mut().filter(|(_, row)| row.is_none()) {
+        *row = roster.find_student(copy, old_row).filter(|it| free.remove(&(roster.key(*it), *it)));
+    }
+    rows
+}
+
+impl GradedRoster {
+    /// Returns the first version: the roster itself.
+    pub(super) fn new(roster: &Roster) -> Self {
+        let mut origins = BTreeMap::new();
+        for row in roster.table.filled_rows() {
+            for column in 0..roster.table.headings().len() {
+                origins.insert((row, column), Origin::new(Some(roster.table.get(row, column))));
+            }
+        }
+        GradedRoster {
+            sheet: roster.clone(),
+            messages: Vec::new(),
+            is_complete: true,
+            needs_backup: false,
+            has_origins: false,
+            labs: Labs::new(),
+            origins,
+        }
+    }
+
+    /// `place` is `None` if the roster no longer has the cell.
+    fn merge_cell(&mut self, mut old: OldCell<'_>, place: Option<Place>, identifies: bool) {
+        let mut origin = old.origin.cloned().unwrap_or(Origin::new(None));
+        match old.origin.and_then(|it| it.written.as_deref()) {
+            // This undoes a spreadsheet's notation.
+            Some(written) if is_same(written, old.value) => old.value = written,
+            _ if old.origin.is_none() && old.value.is_empty() => {}
+            _ => origin.written = None,
+        }
+        let is_edit = origin.written.is_none();
+        if !is_edit && !origin.is_graded() {
+            return;
+        }
+        let is_imported = is_same(old.value, origin.roster_value());
+        let Some(place) = place else {
+            return self.report_loss(&old, "the roster has no such cell", !is_imported);
+        };
+        let roster = self.origin(place).roster.clone();
+        let now = roster.as_deref().unwrap_or_default();
+        let mut has_changed = false;
+        if !is_same(origin.roster_value(), now) && !Cell::are_empty(origin.roster_value(), now) {
+            let own = origin.grades.iter().position(|grade| is_same(grade, now));
+            origin.grades.drain(..own.unwrap_or(origin.grades.len()));
+            has_changed = own.is_none();
+        }
+        if is_same(old.value, now) {
+            // Without an origin, nothing suggests that somebody has entered this value.
+            if old.origin.is_none() {
+                return;
+            }
+        } else if has_changed || identifies {
+            self.needs_backup |= now.is_empty();
+            let reason = format!("the roster has {}", describe(now));
+            return self.report_loss(&old, &reason, is_edit && !is_imported);
+        } else if !self.sheet.table.can_encode(old.value) {
+            return self.report_loss(&old, "the roster's encoding cannot hold it", true);
+        } else {
+            old.value.clone_into(self.sheet.table.get_mut(place.0, place.1));
+        }
+        self.origins.insert(place, Origin { roster, ..origin });
+    }
+
+    /// Gives a cell the roster's value back.
+    pub(super) fn revert(&mut self, (row, column): Place, reason: &str, is_conflict: bool) {
+        let fresh = Origin::new(self.origin((row, column)).roster.as_deref());
+        let heading = &self.sheet.table.headings()[column].clone();
+        let value = &self.sheet.table.get(row, column).to_owned();
+        if !is_same(value, fresh.roster_value()) {
+            let old = OldCell { student: self.sheet.label(row), heading, value, origin: None };
+            self.report_loss(&old, reason, is_conflict);
+            self.needs_backup = true;
+            fresh.roster_value().clone_into(self.sheet.table.get_mut(row, column));
+        }
+        self.origins.insert((row, column), fresh);
+    }
+
+    fn report_loss(&mut self, old: &OldCell<'_>, reason: &str, is_conflict: bool) {
+        let OldCell { student, heading, value, .. } = old;
+        if is_conflict || !value.is_empty() {
+            let start = if is_conflict { "warning: " } else { "" };
+            let value = describe(value);
+            self.messages.push(format!("{start}{student} loses {value} in {heading:?}: {reason}"));
+        }
+        self.is_complete &= !is_conflict;
+        self.needs_backup |= is_conflict;
+    }
+
+    pub(super) fn origin(&mut self, place: Place) -> &mut Origin {
+        self.origins.entry(place).or_insert_with(|| Origin::new(None))
+    }
+
+    /// Returns the contents of the hidden file.
+    pub(crate) fn hidden_file(&self) -> Vec<u8> {
+        let mut cells = Vec::new();
+        for (place, name) in cell_names(&self.sheet) {
+            cells.push((name, self.origins.get(&place).cloned().unwrap_or(Origin::new(None))));
+        }
+        serde_json::to_vec(&Origins::new(self.labs.clone(), cells)).expect("all keys are texts")
+    }
+}
+
+fn describe(value: &str) -> &str {
+    if value.is_empty() { "an empty cell" } else { value }
+}
