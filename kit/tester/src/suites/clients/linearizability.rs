@@ -152,6 +152,31 @@ mod tests {
     use super::*;
     use crate::kv::KvCalls;
 
+    /// Accepts an operation whose output is `true`, but as slowly as on a very busy machine.
+    struct SlowModel;
+
+    impl porcupine::Model for SlowModel {
+        type Input = ();
+        type Output = bool;
+        type State = ();
+
+        fn init(&self) {}
+
+        fn step(&self, (): &(), (): &(), is_legal: &bool) -> Option<()> {
+            labrt::thread::sleep(labrt::time::Duration::from_millis(600));
+            is_legal.then_some(())
+        }
+    }
+
+    #[test]
+    fn a_slow_check_in_real_time_finds_a_wrong_history() {
+        let history = [(0, true), (2, true), (4, false)].map(|(call, output)| {
+            porcupine::Operation { client: 0, input: (), call, output, ret: call + 1 }
+        });
+        let report = porcupine::check_operations(&SlowModel, &history, REAL_TIME_LIMITS);
+        assert_eq!(report.verdict, Verdict::Illegal);
+    }
+
     /// A batch records thousands of histories in one process, so each must be freed.
     #[test]
     fn history_is_freed_with_its_test() {
