@@ -38,12 +38,15 @@ pub(super) fn with_scratch<T>(
     work: impl FnOnce(&Path) -> Result<T, String>,
 ) -> Result<T, String> {
     let folder = workspace.join(STATE_DIR);
+    let is_new = !folder.exists();
     create_private(&folder)?;
     checkout::write(&folder.join(SCRATCH).join(".gitignore"), b"*\n", false)?;
     let result = work(&folder.join(SCRATCH));
     tidy(workspace)?;
-    // A refused update leaves no new folder behind. This fails if the folder has files.
-    let _ = fs::remove_dir(folder);
+    // A refused update must leave no new folder behind.
+    if is_new {
+        fs::remove_dir(&folder).map_err(|error| failed("remove", &folder, &error))?;
+    }
     result
 }
 
