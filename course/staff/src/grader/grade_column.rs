@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Result, bail, ensure};
 
-use super::csv_table::{Table, normalize};
+use super::csv_table::{Table, composed, normalize};
 use super::results::Grade;
 use super::roster::{Field, Roster};
 
@@ -315,7 +315,8 @@ impl Cell {
 /// Returns whether two cells have the same value. A spreadsheet may save `12.50` as `12.5` or `12,5`.
 pub(super) fn is_same(one: &str, other: &str) -> bool {
     let cell = Cell::parse(one);
-    one == other || matches!(cell, Cell::Grade(_) | Cell::Excused) && cell == Cell::parse(other)
+    composed(one) == composed(other)
+        || matches!(cell, Cell::Grade(_) | Cell::Excused) && cell == Cell::parse(other)
 }
 
 fn parse_number(text: &str) -> Option<f64> {

@@ -177,23 +177,25 @@ impl Roster {
         if own.is_empty() { values(&[Field::File, Field::Group, Field::Team]) } else { own }
     }
 
-    /// Finds a student of a different roster by an id. A name or an address may have changed, but
-    /// a wholly different name means a different student.
+    /// Finds a student of a different roster, although a name or an address has changed. An id may
+    /// have passed to somebody else, so a second id or a word of the name must agree too.
     pub(super) fn find_student(&self, other: &Roster, row: usize) -> Option<usize> {
-        let mut rows = BTreeSet::new();
+        let mut agreements: BTreeMap<usize, usize> = BTreeMap::new();
         for field in Field::IDS {
             for id in other.cells(row, field) {
                 if other.lookup(&[field], id).len() == 1 {
-                    rows.extend(self.lookup(&[field], id));
+                    for row in self.lookup(&[field], id) {
+                        *agreements.entry(row).or_default() += 1;
+                    }
                 }
             }
         }
         let words = name_words(&other.name(row));
-        rows.retain(|row| {
+        agreements.retain(|row, ids| {
             let own = name_words(&self.name(*row));
-            own.is_empty() || words.is_empty() || !own.is_disjoint(&words)
+            *ids > 1 || own.is_empty() || words.is_empty() || !own.is_disjoint(&words)
         });
-        rows.first().copied().filter(|_| rows.len() == 1)
+        agreements.keys().next().copied().filter(|_| agreements.len() == 1)
     }
 
     pub(super) fn team_name(&self, row: usize) -> Option<&str> {

@@ -45,6 +45,10 @@ pub(super) fn merge(roster: &Roster, copy: &Roster, stored: &Origins) -> GradedR
     let rows = match_rows(roster, copy);
     let mut free_columns = Vec::from_iter(roster.table.headings().iter().enumerate());
     for (at, heading) in copy.table.headings().iter().map(|it| it.trim()).enumerate() {
+        let lower = heading.to_lowercase();
+        let found = free_columns.iter().position(|it| it.1.trim().to_lowercase() == lower);
+        let mut column = found.map(|found| free_columns.remove(found).0);
+        let heading = column.map_or(heading, |column| roster.table.headings()[column].trim());
         let mut cells = Vec::new();
         for (&old_row, &row) in &rows {
             // The key of a row changes if the instructor adds a column such as `Email` to the copy.
@@ -54,8 +58,6 @@ pub(super) fn merge(roster: &Roster, copy: &Roster, stored: &Origins) -> GradedR
             let value = copy.table.get(old_row, at);
             cells.push((row, OldCell { student, heading, value, origin: origin.copied() }));
         }
-        let found = free_columns.iter().position(|(_, other)| other.trim() == heading);
-        let mut column = found.map(|found| free_columns.remove(found).0);
         let was_in_roster = cells.iter().flat_map(|it| it.1.origin).any(|it| it.roster.is_some());
         let is_blank = heading.is_empty() && cells.iter().all(|it| it.1.value.is_empty());
         if column.is_none() && !was_in_roster && !is_blank {

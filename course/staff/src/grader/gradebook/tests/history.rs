@@ -158,6 +158,15 @@ fn a_grade_follows_its_student_and_reaches_no_other_student_or_lab() {
 }
 
 #[test]
+fn a_new_spelling_is_no_change() {
+    let term = Term::new("ID,Email,Name,A\na,a@x,Zo\u{eb},\nb,b@x,Bo,\n");
+    term.try_grade("A", "").unwrap();
+    term.write(COPY, "id,email,name,a\na,a@x,Zoe\u{308},30\nb,b@x,Bo,5\n");
+    term.write(ROSTER, "ID,Email,Name,A\na,a@x,Zo\u{eb},\nb,b@x,Robert,\n");
+    term.grade("B", "", true, "ID,Email,Name,A,B\na,a@x,Zo\u{eb},30,30\nb,b@x,Robert,5,6\n");
+}
+
+#[test]
 fn a_copy_that_cannot_be_read_stays() {
     let term = Term::new("ID,A\na,\nb,\n");
     term.write(COPY, "ID,A\na,25,5\n");
