@@ -143,14 +143,15 @@ fn rafts_with_statics() -> Submissions {
     class
 }
 
-/// The first test has a run with processes anyway, and the second one restarts no server.
+/// The first test restarts no server, and has its part's one run in real time. The others get three
+/// further runs if they keep failing.
 #[test]
 fn a_static_earns_no_points_in_any_test_that_restarts_raft() {
-    let tests = ["snapshot_all_crash_3D", "snapshot_basic_3D", "snapshot_init_3D"];
+    let tests = ["snapshot_basic_3D", "snapshot_all_crash_3D", "snapshot_init_3D"];
     let report = rafts_with_statics().grade(&[&tests[..], &["--year=2026", "--by-rate"]].concat());
     assert_eq!(points(&report), ["counter 12.0", "memory 4.0"], "{report}");
     let runs = [0, 1].map(|at| [0, 1, 2].map(|it| &report["submissions"][at]["tests"][it]["runs"]));
-    assert_eq!(runs, [[11, 10, 10], [14, 10, 13]], "{report}");
+    assert_eq!(runs, [[11, 10, 10], [11, 13, 13]], "{report}");
 }
 
 #[test]
