@@ -106,8 +106,11 @@ fn the_data_of_the_grader_flows_one_way() {
     let level = |name: &str| order.iter().position(|it| *it == name);
     let is_in = |layer: &str, name: &str| layer.split(' ').any(|it| it == name);
     let mut wrong = Vec::new();
-    for file in files_in(&sources).into_iter().filter(|file| !file.ends_with("tests.rs")) {
+    for file in files_in(&sources) {
         let module = file.strip_prefix(&sources).unwrap().with_extension("");
+        if module.iter().any(|name| name == "tests") {
+            continue;
+        }
         let top = module.iter().next().unwrap().to_str().unwrap();
         assert!(level(top).is_some(), "{top} is in no layer");
         let text = fs::read_to_string(&file).unwrap().replace("crate::grader::", "crate::");
