@@ -73,7 +73,7 @@ fn is_scalar(kind: &[TokenTree], definitions: &Definitions<'_>) -> bool {
                 }
                 TokenTree::Ident(_) => match definitions.get(&name) {
                     Some(all) if seen.insert(name) => {
-                        waiting.extend(all.iter().map(|it| it.to_vec()))
+                        waiting.extend(all.iter().map(|it| it.to_vec()));
                     }
                     _ => return false,
                 },
