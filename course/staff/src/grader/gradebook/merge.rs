@@ -51,8 +51,10 @@ pub(super) fn merge(roster: &Roster, copy: &Roster, stored: &Origins) -> GradedR
         let heading = column.map_or(heading, |column| roster.table.headings()[column].trim());
         let mut cells = Vec::new();
         for (&old_row, &row) in &rows {
-            // The key of a row changes if the instructor adds a column such as `Email` to the copy.
-            let origin = origins.get(&names[&(old_row, at)]);
+            // The instructor may have respelled the copy's heading, or have changed the keys of its
+            // rows with a new column such as `Email`.
+            let name = &names[&(old_row, at)];
+            let origin = origins.get(name).or(origins.get(&(name.0.clone(), heading.to_owned())));
             let origin = origin.or_else(|| origins.get(&(roster.key(row?), heading.to_owned())));
             let student = copy.label(old_row);
             let value = copy.table.get(old_row, at);
