@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use record::name::{TORTURE, leaf};
+use record::scenario::{EXTENSION, OWN_FOLDER, PLAYER};
 
 use crate::program::early_exit;
 use crate::program::invocation::{Invocation, invocation, list_tests};
@@ -67,6 +68,11 @@ extern "C" fn print_hint_at_exit() {
         return;
     };
     let mut tests = lab_tests();
+    let is_saved = Path::new(OWN_FOLDER).join(filter).with_extension(EXTENSION).is_file();
+    if is_saved && tests.iter().any(|test| leaf(test) == PLAYER) {
+        let hint = format!("`cargo test -p {package} {PLAYER}` plays your scenarios");
+        return printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
+    }
     let is_elsewhere = !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter);
     if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
         return;
