@@ -1,6 +1,9 @@
 // Draws the part of the sheet near the window, so that the page stays fast for histories
 // of many thousand operations. All texts are inserted as text, never as markup.
 
+/** A long text loses its middle, and keeps this many letters at its end, where the result is. */
+const TAIL = 20;
+
 /** The operation under the mouse, and the one that was clicked. */
 let hovered = null;
 let pinned = null;
@@ -47,7 +50,9 @@ function drawBoxes() {
 
 function boxOf(one) {
   const box = make("div", "box");
-  const label = make("span", "label", one.source.Description);
+  const label = make("span", "label");
+  const letters = [...one.source.Description];
+  label.append(make("span", "", letters.slice(0, -TAIL).join("")), make("span", "", letters.slice(-TAIL).join("")));
   label.style.left = margin + "px";
   box.append(label);
   Object.assign(box.style, {
@@ -88,7 +93,8 @@ function drawStrokes() {
 function drawLine(group, line) {
   const [points, errors] = [line.points, line.errors].map((all) => all.filter(({ of }) => isShown(of)));
   const near = ({ x }) => x > drawn.left - 4000 && x < drawn.right + 4000;
-  const middle = ({ of, x }) => `${x - drawn.left} ${of.top + BOX / 2}`;
+  // The line joins the lower ends of the bars, so it runs below the boxes of a row.
+  const foot = ({ of, x }) => `${x - drawn.left} ${of.top + BOX + 3}`;
   const bar = ({ of, x }) => `M${x - drawn.left} ${of.top - 4}v${BOX + 8}`;
   // The points of a line go from left to right, so the points near the window are
   // adjacent.
@@ -96,12 +102,12 @@ function drawLine(group, line) {
   const last = points.findLastIndex(near);
   if (first >= 0) {
     const some = points.slice(Math.max(0, first - 1), last + 2);
-    group.append(svg("path", "join", "M" + some.map(middle).join("L")));
+    group.append(svg("path", "join", "M" + some.map(foot).join("L")));
     group.append(svg("path", "stroke", some.map(bar).join("")));
   }
   const end = points.at(-1);
   for (const error of errors.filter(near)) {
-    if (end) group.append(svg("path", "join error", `M${middle(end)}L${middle(error)}`));
+    if (end) group.append(svg("path", "join error", `M${foot(end)}L${foot(error)}`));
     group.append(svg("path", "stroke error", bar(error)));
   }
 }

@@ -76,11 +76,17 @@ function showFailure() {
   if (failure.hidden) return;
   const link = make("a", "", "show it");
   link.href = "#";
-  link.addEventListener("click", (event) => { event.preventDefault(); jump(); });
+  link.addEventListener("click", (event) => { event.preventDefault(); showCulprit(partition); });
   const { Failure, InitialState, PartialLinearizations: [longest] } = data.Partitions[partition];
   const state = longest?.at(-1)?.StateDescription ?? InitialState;
   failure.replaceChildren(
     make("b", "", Failure), link, make("div", "", `The state at the end of the longest order: ${state}`));
+}
+
+/** Shows the operation that cannot be linearized, even if its client was not chosen. */
+function showCulprit(partition) {
+  const { clients } = view;
+  show({ clients: clients.size ? new Set([...clients, culpritOf(partition).source.ClientId]) : clients });
 }
 
 /**
@@ -99,6 +105,9 @@ function jump() {
 /** Changes the selection, and shows it. */
 function show(change) {
   Object.assign(view, change);
+  // The list has no button for a client without operations, so nobody could clear that choice.
+  const present = new Set(shownPartitions().flatMap((partition) => operations[partition]).map((one) => one.source.ClientId));
+  view.clients = new Set([...view.clients].filter((client) => present.has(client)));
   hovered = pinned = null;
   listPartitions();
   listClients();
