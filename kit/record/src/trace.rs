@@ -11,10 +11,11 @@
 //! the client ends from 0, in order of creation. `to` and `peer` are servers. `role` is `follower`,
 //! `candidate` or `leader`. `fault` names a kind of fault, such as `one-way cut`.
 //!
-//! Only failure reports use `access`, `act_on`, `call`, `caller`, `change`, `closed`, `detail`,
-//! `return`, `enter`, `final_view`, `forward`, `leads`, `leave`, `failure`, `panic`, `rejected`,
+//! Only failure reports use `access`, `act_on`, `caller`, `change`, `closed`, `detail`,
+//! `enter`, `final_view`, `forward`, `leads`, `leave`, `failure`, `panic`, `rejected`,
 //! `rendezvous`, `shard`, `spawn`, `stopping` and `wrote`, so the file leaves them out. Where the
-//! steps end, each readable server has a `state`, even without a change.
+//! steps end, each readable server has a `state`, even without a change. `call` and `return` have no
+//! `text` in the file, because `request` and `response` repeat it.
 //!
 //! # Events of a solution
 //!

@@ -91,6 +91,8 @@ impl SubTrace {
         let mut calls = Calls::default();
         // Maps each handler thread to its call.
         let mut handlers = BTreeMap::new();
+        // For each step of a call: its index, and that of the call.
+        let mut steps_of_calls = Vec::new();
         for event in trace::events(trace, |kind| !SKIPPED_KINDS.contains(&kind)) {
             let event = event?;
             if !wanted(event.t) {
@@ -105,13 +107,27 @@ impl SubTrace {
                 call.handler_times.get_or_insert([event.t; 2])[1] = event.t;
             }
             let kind = match calls.add(&event) {
-                Some((index, stage)) => run.update(&calls.all()[index], stage, &event),
+                Some((index, stage)) => {
+                    let kind = run.update(&calls.all()[index], stage, &event);
+                    steps_of_calls.extend(kind.is_some().then_some((run.steps.len(), index)));
+                    kind
+                }
                 // Skip a call that was sent before the exported range: its sender is unknown.
                 None if Calls::knows(&event.kind) => None,
                 None => Some(StepKind::Other(describe(&event))),
             };
             run.steps.extend(kind.map(|kind| Step { nanos: event.t, host: host(&event), kind }));
         }
+        // A fault may delay a request before the network has it, or a reply afterwards.
+        for (step, call) in steps_of_calls {
+            let (step, call) = (&mut run.steps[step], &calls.all()[call]);
+            match step.kind {
+                StepKind::Send(_) => step.nanos = call.sent,
+                StepKind::End(_) => step.nanos = call.ended.unwrap_or(step.nanos),
+                _ => {}
+            }
+        }
+        run.steps.sort_by_key(|step| step.nanos);
         Ok(run)
     }
 

@@ -109,17 +109,19 @@ fn omission_marker(t: u64, fields: &str) -> String {
 }
 
 fn json_line(moment: &EventContext<'_>) -> String {
-    let limit = if moment.event.kind.name() == "state" { usize::MAX } else { MAX_MESSAGE_CHARS };
-    let cut = moment.text.and_then(|text| Some(&text[..text.char_indices().nth(limit)?.0]));
+    let kind = moment.event.kind.name();
+    let text = moment.text.filter(|_| !matches!(kind, "call" | "return"));
+    let limit = if kind == "state" { usize::MAX } else { MAX_MESSAGE_CHARS };
+    let cut = text.and_then(|text| Some(&text[..text.char_indices().nth(limit)?.0]));
     let cut = cut.map(|begin| format!("{begin}..."));
-    let fields = Fields(moment.event, cut.as_deref().or(moment.text));
+    let fields = Fields(moment.event, cut.as_deref().or(text));
     let event = moment.event;
     record::trace::Event {
         t: event.nanos,
         thread: event.thread.into(),
         name: moment.name.to_owned(),
         server: moment.server.map(|server| server as u64),
-        kind: event.kind.name().to_owned(),
+        kind: kind.to_owned(),
         fields,
         site: event.site.map_or(String::new(), |site| {
             format!("{}:{}", printing::with_slashes(site.file()), site.line())
