@@ -51,7 +51,7 @@ pub(crate) struct PageData {
     kinds: Vec<Vec<String>>,
     /// The names of the threads.
     threads: BTreeMap<u64, String>,
-    /// Source locations.
+    /// Source locations. One outside the code under test is empty.
     sites: Vec<String>,
     /// The events. Each has its time in nanoseconds, its thread, its server or null,
     /// the indexes of its kind and of its line of code, and the values of its fields.
@@ -232,6 +232,7 @@ impl PageData {
             let (method, request) = record::variant::named(&call.method, &call.request);
             (call.method, call.request) = (method.into_owned(), story::message(&request));
             call.reply = story::message(&call.reply);
+            call.site = under_test(&call.site);
             self.refusals
                 .extend(story::rejection(&call.reply).map(|flag| (index, flag.to_owned())));
         }
@@ -253,10 +254,19 @@ impl PageData {
         let (names, values): (Vec<String>, Vec<Value>) = fields.into_iter().unzip();
         let kind = kinds.intern([vec![kind], names].concat());
         let mut row = vec![json!(t), json!(thread), json!(server), json!(kind)];
-        row.push(json!(sites.intern(site)));
+        row.push(json!(sites.intern(under_test(&site))));
         row.extend(values);
         row
     }
+}
+
+/// Returns a source location, or an empty string if it belongs to a test, the kit or a library.
+fn under_test(site: &str) -> String {
+    let is_kit = ["kit/", "labrpc/", "tester/"].iter().any(|folder| site.starts_with(folder));
+    let is_test = site.split('/').any(|folder| folder == "tests");
+    // Only a file outside the workspace has an absolute path, which on Windows begins with `C:/`.
+    let is_library = site.starts_with('/') || site.contains(":/");
+    if is_kit || is_test || is_library { String::new() } else { site.to_owned() }
 }
 
 fn lines_of(file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {

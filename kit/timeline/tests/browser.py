@@ -27,6 +27,8 @@ import urllib.request
 
 HOSTILE = '</script><script>window.hacked=1</script><img src=x onerror="window.hacked=1"><!--'
 
+RELEASES = pathlib.Path(__file__).resolve().parents[3] / "scripts/tests/releases"
+
 # WebDriver's codes of keys.
 KEYS = {"Enter": "\ue007", "Escape": "\ue00c", "Left": "\ue012", "Right": "\ue014"}
 
@@ -212,6 +214,17 @@ def check_use(browser, page):
     browser.send("POST", "/url", {"url": "about:blank"})
     browser.send("POST", "/url", {"url": address})
     assert abs(browser.run("return state.cursor") - cursor) < 1000
+    # It has the selection too, and works in a tab that is already open.
+    details = lambda: browser.run("return byId('details').textContent")
+    assert "event" in details() and "S1" in details(), details()
+    mark = details()
+    browser.run("select(messages[7])")
+    message, second = details(), browser.run("return location.href")
+    for url, expected in [(address, mark), ("about:blank", None), (second, message)]:
+        browser.send("POST", "/url", {"url": url})
+        # The browser reports a new fragment only after the navigation.
+        browser.send("POST", "/execute/async", {"script": "setTimeout(arguments[0])", "args": []})
+        assert expected is None or details() == expected, (details(), expected)
     assert browser.errors() == []
 
 
@@ -465,6 +478,40 @@ def check_states(browser, dslogs, folder):
     assert texts("#logs h2") == ["Logs as read at 0.005 s"]
 
 
+def check_delays(browser, dslogs, folder):
+    """A call that faults delay and copy has the times and the lines of its caller, and changes no role."""
+    def events_of(thread, *kinds, **fields):
+        return [{"kind": kind, "thread": thread, "message": 7, "to": 2, "site": "labrpc/src/call.rs:1"} | fields for kind in kinds]
+
+    def ask(thread, call):
+        return events_of(thread, "send", "request", call=call, text='Raft.RequestVote {"term":4}')
+
+    append = {"call": 1, "to": 0, "text": 'Raft.AppendEntries {"term":4}'}
+    steps = {
+        10: events_of(1, "call", site="raft/src/raft.rs:20"),
+        20: [{"kind": "send", **append}, {"kind": "request", **append}],
+        300: ask(1, 2),
+        301: events_of(2, "deliver", "response", call=2, server=2, text="true")
+             + events_of(2, "state", server=2, peer=2, text="vote=1", site="raft/src/raft.rs:30"),
+        302: events_of(1, "reply", call=2),
+        400: events_of(1, "return", has_reply=True),
+        500: ask(3, 3) + events_of(3, "reply", call=3),
+        600: events_of(4, "apply", index=1, site="raft/tests/raft/harness/node.rs:40"),
+    }
+    texts = open_run(browser, dslogs, folder, [(t, one) for t, all in steps.items() for one in all], {}, {})
+
+    def rows(thing):
+        browser.run(f"select({thing})")
+        return dict(zip(texts("#details dt"), texts("#details dd")))
+
+    call, copy = (rows(f"messages.find((one) => one.call === {number})") for number in (2, 3))
+    assert (call["sent"], call["arrives"], call["outcome"]) == ("0.010000 s", "0.301000 s", "answered at 0.400000 s"), call
+    assert call["code"] == "sent at raft/src/raft.rs:20\nhandled at raft/src/raft.rs:30" and "sent again" not in call, call
+    assert copy["sent"] == "0.010000 s" and copy["outcome"].startswith("nobody waits"), copy
+    assert browser.run("return servers.get(1).spans.map((it) => [it.from, it.role])") == [[10e6, "candidate"], [20e6, "leader"]]
+    assert "code" not in rows("marks.find((one) => one.text === 'applies #1')")
+
+
 def check_damaged(browser, dslogs, folder):
     """A page of a damaged bundle says what is missing."""
     trace = folder / "trace.jsonl"
@@ -508,7 +555,13 @@ def main():
             check_steps_of_tests(browser, dslogs, folder / "steps")
             check_no_progress(browser, dslogs, folder / "stretch")
             check_states(browser, dslogs, folder / "states")
+            check_delays(browser, dslogs, folder / "delays")
             check_damaged(browser, dslogs, folder / "1000")
+            stored = sorted(RELEASES.glob("*/*/trace.jsonl"))
+            assert stored, RELEASES
+            for number, trace in enumerate(stored):
+                browser.open(write_page(dslogs, shutil.copytree(trace.parent, folder / f"stored-{number}")))
+                assert browser.run("return things.length && !byId('missing').textContent") and browser.errors() == [], trace
         for bundle in map(pathlib.Path, bundles):
             browser.open(write_page(dslogs, bundle.resolve()))
             time.sleep(0.2)

@@ -6,6 +6,9 @@ const byId = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
 const data = JSON.parse(byId("data").textContent);
 const bundle = data.bundle ?? {};
 
+/** The events of one step are at most this many nanoseconds apart. */
+const ONE_STEP = 200_000;
+
 /** Returns the events as objects. `thread`, `server` and `site` say where an event happened. */
 function readEvents() {
   return data.events.map((row) => {
@@ -48,7 +51,24 @@ function fromView(event) {
   return { ...event, kind, fields: { ...event.fields, role } };
 }
 
-const recorded = readEvents();
+/**
+ * Gives events the facts that the report has about them. A request begins when its caller sends
+ * it, and not when it has `entered` the network. A view changes under the lock of its step.
+ */
+function attribute(events) {
+  const locks = new Map();
+  for (const event of events) {
+    const { kind, fields, thread, t } = event;
+    if (kind === "state" && fields.is_mixed) event.site = "";
+    if (kind === "state") locks.set(thread, event);
+    if (OWN_EVENTS[kind] && locks.get(thread)?.t === t) event.site = locks.get(thread).site;
+    const call = kind === "send" && data.calls[fields.call];
+    if (call) Object.assign(event, { entered: t, t: call.sent, thread: call.thread, site: call.site });
+  }
+  return events.sort((a, b) => a.t - b.t);
+}
+
+const recorded = attribute(readEvents());
 const hasOwnEvents = recorded.some((event) => event.kind === "role");
 const events = hasOwnEvents ? recorded.filter((event) => !OWN_EVENTS[event.kind]) : recorded.map(fromView);
 const lines = readLines();

@@ -23,7 +23,8 @@ function refreshPanels() {
   showLogs();
   showLines();
   markPassage();
-  history.replaceState(null, "", `#t=${(state.cursor / 1e9).toFixed(6)}&q=${encodeURIComponent(search.text)}`);
+  const selection = state.selected ? `&s=${things.indexOf(state.selected)}` : "";
+  history.replaceState(null, "", `#t=${(state.cursor / 1e9).toFixed(9)}${selection}&q=${encodeURIComponent(search.text)}`);
   refresh();
 }
 
@@ -37,13 +38,13 @@ function moveTo(t) {
   refreshPanels();
 }
 
-/** Moves the cursor to a step of the story, and selects its call. */
+/** Moves the cursor to a step of the story, and selects its call or its operation. */
 function goTo(passage) {
-  const { t, message, lane } = passage;
-  state.selected = message ?? messages.find((one) => one.delivered === t) ?? null;
+  const { t, message, lane, subject } = passage;
+  state.selected = subject ?? messages.find((one) => one.delivered === t) ?? null;
   if (lane?.height) scrollToLane(lane);
   // When the step has ended, the states show what it has changed.
-  const [, read] = readingsAround(lane?.id, t);
+  const read = readingsAround(lane?.id, t).find((one) => one?.t >= t);
   const ended = message?.answered ?? (read?.t <= t + ONE_STEP ? read.t : t);
   moveTo(passageAt(ended) === passage ? ended : t);
 }
@@ -106,15 +107,17 @@ function showWholeRun() {
   moveTo(messages.findLast((one) => one.outcome === ENDS.answered)?.to ?? end);
 }
 
-/** Shows the most important steps of the story, with their whole calls. */
+/** Shows the most important steps of the story with their whole calls, and the operation that fits no order. */
 function showWitnesses() {
   const steps = stepsInView();
-  const left = placeOf(Math.min(...steps.map(({ t, message }) => message?.t ?? t)));
-  const right = placeOf(Math.max(...steps.map(({ t, message }) => message?.to ?? t)));
+  const spans = [...steps.map(({ t, message }) => message ?? { t, to: t }), ...misfits.slice(0, 1)];
+  const left = placeOf(Math.min(...spans.map(({ t }) => t)));
+  const right = placeOf(Math.max(...spans.map(({ to }) => to)));
   const margin = Math.max((right - left) / 12, 2);
   // The texts of marks are on their right.
   showPlaces(left - margin, right + 5 * margin);
   goTo(ranked[0]);
+  if (misfits.length) scrollToLane(misfits[0].lane);
 }
 
 /** Dims what the story leaves out, or ends that. The window keeps its times. */
@@ -283,17 +286,26 @@ function addButtons() {
   byId("keys").onclick = () => byId("keys").close();
 }
 
+/** Shows the moment, the selection and the search of a link. */
+function followLink(hash) {
+  const link = new URLSearchParams(hash.slice(1));
+  if (link.has("q")) follow(link.get("q"));
+  const t = Math.round(Number(link.get("t")) * 1e9);
+  if (!link.has("t") || !(t >= 0 && t <= end)) return;
+  state.selected = things[Number.parseInt(link.get("s"))] ?? null;
+  if (state.selected) select(state.selected, t);
+  else moveTo(t);
+}
+
 /** Opens the page at the moment of its link, or else at what explains the run best. */
 function openPage() {
-  const link = new URLSearchParams(location.hash.slice(1));
+  const { hash } = location;
   if (hasRanks) showWitnesses();
   else if (lastStretch) showStretch();
   else if (bundle.verdict === "passed") showWholeRun();
   else if (deciding) showDeciding();
   else showFailure();
-  if (link.get("q")) follow(link.get("q"));
-  const t = Number(link.get("t")) * 1e9;
-  if (link.has("t") && t >= 0 && t <= end) moveTo(t);
+  followLink(hash);
 }
 
 describeRun();
@@ -307,4 +319,5 @@ openPage();
 draw();
 performance.mark("first picture");
 stage.addEventListener("scroll", refresh);
+addEventListener("hashchange", () => followLink(location.hash));
 addEventListener("resize", () => { layOut(); refresh(); });

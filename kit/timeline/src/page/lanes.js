@@ -51,6 +51,7 @@ function begin(lane, event, key, text) {
   const one = { type: "operation", t: event.t, lane, event, text, verdict: "unfinished" };
   lane.operations.push(one);
   lane.open.set(key, one);
+  return one;
 }
 
 /** Ends what has begun with this key. */

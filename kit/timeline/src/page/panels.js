@@ -61,7 +61,7 @@ function copiesOf(message) {
   const isServer = from.kind === "server";
   const operation = isServer ? undefined : from.operations.findLast((one) => one.t <= t && t <= one.to);
   const calls = [...inView(messages, operation?.t ?? 0, operation?.to ?? end)].filter((one) =>
-    one.from === from && one.method === method && one.t >= (operation?.t ?? 0) && (!isServer || one.target === target));
+    one.from === from && one.method === method && (one === message || one.t !== t) && one.t >= (operation?.t ?? 0) && (!isServer || one.target === target));
   const place = calls.indexOf(message);
   const first = calls.findLastIndex((one, i) => i < place && one.request !== request) + 1;
   const last = calls.findIndex((one, i) => i > place && one.request !== request);
@@ -105,9 +105,11 @@ function rowsAbout(one) {
   return [
     ["message", `${from.name} → ${target?.name ?? "nobody"} ${method}`], ["call", `call ${one.call}`],
     ["request", request], ["sent again", one.heartbeat ? "" : copiesOf(one)], ["sent", seconds(one.t)],
+    ["copy", one.isCopy && `the network has kept this copy until ${seconds(one.event.entered)}`],
     ["arrives", delivered === undefined ? "never" : seconds(delivered)],
     ["replies", answered !== undefined && seconds(answered)],
     ["outcome", outcome + (ended === undefined ? "" : ` at ${seconds(ended)}`)], ["reply", reply],
+    ["code", [...one.code].join("\n")],
   ];
 }
 

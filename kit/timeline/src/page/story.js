@@ -88,19 +88,35 @@ function showStop(event, text) {
 /** Returns the lane of the server or the client that runs the thread of an event. */
 function laneOfThread({ server, thread }) {
   if (server !== null) return serverLane(server);
-  return thread === 0 ? tests : clientLane(threadName(thread));
+  return thread === 0 ? tests : laneOfClient(thread);
 }
 
 /** The latest action of each thread, until it has its result. */
 const openActions = new Map();
 
+/** The operations of a checked history, each with its `box` once it has one. */
+const checkedOperations = index((data.operations ?? []).map((one) => ({ ...one, t: one.call })));
+
+/** The history puts simultaneous calls a nanosecond apart, so its times may be later by this much. */
+const HISTORY_SKEW = 999;
+
+/** Begins the box of an operation. The history, if it has the operation, adds the client and the verdict. */
+function showOperation(event) {
+  const name = threadName(event.thread);
+  const near = [...inView(checkedOperations, event.t, event.t + HISTORY_SKEW)].filter((one) => !one.box);
+  const checked = near.find((one) => `client ${one.client}` === name) ?? near[0];
+  const box = begin(clientLane(checked ? `client ${checked.client}` : name), event, `thread ${event.thread}`, event.fields.text);
+  openOperations.set(event.thread, box);
+  if (checked) checked.box = box;
+}
+
 /** Adds a result to the thread's operation, or else to its latest action. */
 function showResult(event) {
-  const key = `thread ${event.thread}`;
-  const lane = lanes.find((one) => one.open.has(key));
-  const one = lane?.open.get(key) ?? openActions.get(event.thread);
+  const operation = openOperations.get(event.thread);
+  const one = operation ?? openActions.get(event.thread);
   if (one && event.fields.text) one.text += ` ⇒ ${event.fields.text}`;
-  if (lane) finish(lane, event.t, key, "returned");
+  if (operation) finish(operation.lane, event.t, `thread ${event.thread}`, "returned");
+  openOperations.delete(event.thread);
   openActions.delete(event.thread);
 }
 
@@ -145,11 +161,7 @@ const ACTIONS = {
     addMark(lane, event, "actions", "▹", event.fields.text);
     openActions.set(event.thread, lane.marks.at(-1));
   },
-  operation: (event) => {
-    // A checked history has the same operations, with their verdicts.
-    if (data.operations && event.fields.peer === null) return;
-    begin(clientLane(threadName(event.thread)), event, `thread ${event.thread}`, event.fields.text);
-  },
+  operation: showOperation,
   result: showResult,
   partition: (event) => {
     const { side, sides, servers } = event.fields;
@@ -220,12 +232,14 @@ function addLines() {
   }
 }
 
-/** Adds the operations of the clients. */
+/** Adds the verdicts of the history, and its operations that the trace lacks. */
 function addOperations() {
-  for (const { client, partition, call, ret, text, verdict, doubled } of data.operations ?? []) {
-    const lane = clientLane(`client ${client}`);
-    lane.operations.push({ type: "operation", t: call, to: ret, lane, partition, verdict, doubled,
-      text: doubled ? `doubled: ${text}` : text });
+  for (const { client, partition, call, ret, text, verdict, doubled, box } of checkedOperations) {
+    const one = box ?? { type: "operation", t: call, lane: clientLane(`client ${client}`), text };
+    if (!box) one.lane.operations.push(one);
+    // The trace may end before the operation does.
+    if (one.to === undefined) Object.assign(one, { to: ret, text });
+    Object.assign(one, { partition, verdict, doubled, text: doubled ? `doubled: ${one.text}` : one.text });
   }
 }
 
@@ -270,4 +284,6 @@ for (const lane of lanes) {
   for (const span of [...lane.spans, ...lane.outages, ...lane.partitions]) span.to ??= data.whole_until ?? end;
 }
 
-const misfits = lanes.flatMap((lane) => lane.operations).filter((one) => one.verdict === "misfit");
+/** The operations that fit no order. The first is the one at which the report's steps end. */
+const misfits = lanes.flatMap((lane) => lane.operations).filter((one) => one.verdict === "misfit")
+  .sort((a, b) => a.partition - b.partition || a.to - b.to);

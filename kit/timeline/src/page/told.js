@@ -2,15 +2,15 @@
 // What belongs to the story: its calls, marks and operations, the steps that are in view when the
 // page opens, and the order of the lanes, which follows from them.
 
-/* global clients, data, events, failedAt, inView, laneOfThread, lanes, marks, messages, servers, tests, threadName */
+/* global data, events, failedAt, inView, laneOfThread, lanes, marks, messages, ONE_STEP, servers, tests */
 /* exported deciding, isDimmed, leftOut, risks */
 
 /**
  * A step of the story. In older bundles it has only `t` and `text`. The page adds `message`, the
- * call of the step, and `lane`, where the step happens.
+ * call of the step, `lane`, where the step happens, and `subject`, what a click on the step selects.
  * @typedef {{
  *   t: number, text: string, number?: number, rank?: number, servers?: number[], sent?: number | null,
- *   message?: any, lane?: any,
+ *   message?: any, lane?: any, subject?: any,
  * }} Passage
  */
 
@@ -32,9 +32,6 @@ if (data.is_stalled) passages.forEach((passage) => delete passage.rank);
 const hasRanks = passages.some(({ rank }) => rank !== undefined);
 const dimming = { isOn: hasRanks };
 
-/** The events of one step are at most this many nanoseconds apart. */
-const ONE_STEP = 200_000;
-
 /** The messages, marks and operations that belong to the story. */
 const told = new Set();
 
@@ -55,7 +52,6 @@ function marksAround({ t, thread }) {
  */
 function laneOfStep(event, ids) {
   if (ids.length) return servers.get(ids.find((id) => id === event.server) ?? ids[0]) ?? tests;
-  if (event.kind === "operation") return clients.get(threadName(event.thread)) ?? tests;
   return event.kind === "action" ? laneOfThread(event) : tests;
 }
 
@@ -65,12 +61,13 @@ function laneOfStep(event, ids) {
  */
 function findInLanes(passage) {
   const { t, sent, servers: ids = [] } = passage;
-  const message = messages.find((one) => one.t === sent);
+  const message = messages.find((one) => one.event.entered === sent);
+  const operation = sent || ids.length ? undefined : lanes.flatMap((one) => one.operations).find((one) => one.t === t);
   const event = events.find((/** @type {{ t: number }} */ one) => one.t >= t);
   // The page may not have this part of a long run.
   if (!message && !(event?.t <= t + ONE_STEP)) return;
   const ofMessage = message?.delivered === undefined ? message?.from : message.target;
-  const lane = ofMessage ?? laneOfStep(event, ids);
+  const lane = ofMessage ?? operation?.lane ?? laneOfStep(event, ids);
   const caller = message?.from ?? lane;
   const began = message?.t ?? t;
   const operations = caller.kind === "client" ? [...inView(caller.operations, began + 1, began + 1)] : [];
@@ -80,7 +77,7 @@ function findInLanes(passage) {
   // The step of a call includes what the caller makes of the reply.
   const atCaller = message?.lost === false ? marksAround({ t: message.to, thread: message.event.thread }) : [];
   for (const one of [message, ...operations, ...own, ...atCaller.filter((mark) => mark.t >= message.to)]) told.add(one);
-  Object.assign(passage, { message, lane });
+  Object.assign(passage, { message, lane, subject: message ?? operation });
 }
 
 if (hasRanks) {
