@@ -8,6 +8,7 @@ Paxos is played in this repository. Each flow leaves a screenshot, WORKSPACE/FLO
 """
 
 import contextlib
+import json
 import pathlib
 import re
 import runpy
@@ -21,10 +22,18 @@ KIT = pathlib.Path(__file__).resolve().parents[2]
 WEBDRIVER = runpy.run_path(str(KIT / "kit/timeline/tests/browser.py"))
 MARKUP = "</script><h6>x"
 END = "\ue010"
+SHIFT = "\ue008"
+CONTROL = "\ue009"
 COVERED_CAPTIONS = """
     const boxes = selector => [...document.querySelectorAll(selector)].map(it => it.getBoundingClientRect());
     const overlap = (a, b) => a.left < b.right && b.left < a.right && a.top < b.bottom && b.top < a.bottom;
     return boxes('.words').filter(words => boxes('.dot circle').some(dot => overlap(words, dot)))"""
+
+WRAPPED_ROWS = """
+    const range = document.createRange();
+    range.selectNodeContents(document.getElementById('report'));
+    const rows = new Set([...range.getClientRects()].map(it => it.top));
+    return rows.size - range.toString().replace(/\\n$/, '').split('\\n').length"""
 
 
 class Page(WEBDRIVER["Browser"]):
@@ -66,6 +75,15 @@ class Page(WEBDRIVER["Browser"]):
             self.press(key)
             self.wait()
 
+    def chord(self, *keys):
+        actions = [{"type": kind, "value": key} for kind in ("keyDown", "keyUp") for key in keys]
+        self.send("POST", "/actions", {"actions": [{"type": "key", "id": "keyboard", "actions": actions}]})
+        self.wait()
+
+    def go_to_line(self, command):
+        self.click_on(f"//*[@id='script']/li[.='{command}']", "xpath")
+        self.wait()
+
     def type(self, command):
         self.click_on("#command")
         self.press(*command, "Enter")
@@ -91,14 +109,16 @@ def serve(page, root, *arguments, verb="play"):
             url = next(line for line in server.stdout if line.startswith("Open ")).split()[-1]
             page.visit(url)
             yield url
+            # A later server may get the same port, and with it this storage.
+            page.run("try { localStorage.clear(); sessionStorage.clear() } catch {}")
         finally:
             server.send_signal(signal.SIGINT)
 
 
 @contextlib.contextmanager
-def edited(root, old, new):
-    """Plants a bug in the workspace's Raft."""
-    source = root / "raft/src/raft.rs"
+def edited(root, old, new, file="raft/src/raft.rs"):
+    """Plants a bug in the workspace."""
+    source = root / file
     code = source.read_text()
     assert code.count(old) == 1, old
     source.write_text(code.replace(old, new))
@@ -152,7 +172,7 @@ def keyboard(page, root):
         page.keys("Right", "Left", "3", "Enter")
         page.keys(*[tab] * 6, "Enter", "Enter")
         assert page.texts("#script li") == ["servers 4", "timeout S3", "deliver S3 to S0", "deliver S0 to S3"]
-        page.choose("Back to the file")
+        page.choose("Undo", "Undo", "Undo")
         assert page.texts("#script li") == script
         page.keys("?")
         page.expect("dialog[open]", "Play or pause")
@@ -167,9 +187,102 @@ def menu_without_storage(page, root):
         page.choose("S0", "Time out", "Scenarios…", "split-vote", "Scenarios…", "figure-8")
         page.keys(END)
         assert page.texts("#logs tr:nth-child(-n+3) td.entry") == ["1 a", "1 x", "1 a", "2 y", "4 z"]
-        page.choose("Restore the replaced lines")
+        page.choose("Undo", "Undo")
         assert page.texts("#script li") == ["servers 3", "timeout S0"]
     page.devtools("Page.removeScriptToEvaluateOnNewDocument", script)
+
+
+def undo_and_redo(page, root):
+    scripts = []
+
+    def shown():
+        return page.texts("#title, #script li")
+
+    def note():
+        assert shown() not in scripts[-1:]
+        scripts.append(shown())
+
+    with serve(page, root, "raft", "split-vote") as url:
+        note()
+        page.choose("New cluster…", "3")
+        note()
+        for command in ["timeout S0", "deliver all", "deliver all", "start S0 x"]:
+            page.type(command)
+            note()
+        for label in ["Drop all", "Deliver all"]:
+            page.go_to_line("timeout S0")
+            page.choose(label)
+            note()
+        # Slow motion adds several lines, but is one change.
+        page.click_on("#play")
+        page.wait("document.querySelectorAll('#script li').length > 4")
+        page.choose("Pause")
+        note()
+        page.choose("Scenarios…", "figure-8")
+        note()
+        page.go_to_line("crash S4")
+        page.type("crash S2")
+        note()
+        # The focus is still in the empty input.
+        page.chord(CONTROL, "z")
+        assert shown() == scripts[-2]
+        page.visit(url)
+        for script in reversed(scripts[:-2]):
+            page.choose("Undo")
+            assert shown() == script
+        page.expect("#caption", "A split vote")
+        assert page.texts("#undo:disabled")
+        page.visit(url)
+        for script in scripts[1:]:
+            page.chord(CONTROL, SHIFT, "z")
+            assert shown() == script
+        page.choose("Undo", "New cluster…", "2")
+        assert page.texts("#redo:disabled")
+
+
+def new_cluster(page, root):
+    with serve(page, root, "raft", "split-vote") as url:
+        page.choose("New cluster…", "4")
+        page.visit(url)
+        page.choose("Save as a test…")
+        page.keys(*"two-votes", "Enter")
+    saved = root / "raft/scenarios/mine/two-votes.scenario"
+    try:
+        # A script that begins with a file of an older format does not get this comment.
+        assert "# the numbers of the messages may depend on it" in saved.read_text()
+        test = ["cargo", "test", "-p", "raft", "--test", "raft", "two-votes"]
+        assert "my_scenarios" in subprocess.run(test, cwd=root, check=True, capture_output=True, text=True).stderr
+    finally:
+        saved.unlink()
+
+
+def script_of_a_release(page, root):
+    """The release 5d7b62a9 has stored this under the page's address."""
+    stored = {"lines": ["servers 3", "timeout S1"], "stepIndex": 1, "replaced": ["servers 2"], "scenario": ""}
+    with serve(page, root, "raft") as url:
+        for address in ["location.pathname", "'/of-an-earlier-server'"]:
+            page.run(f"sessionStorage.setItem('lab play', JSON.stringify({{ [{address}]: {json.dumps(stored)} }}))")
+            page.visit(url)
+            if address != "location.pathname":
+                assert page.texts("#script li") == ["servers 3"]
+                page.choose("Undo")
+            assert page.texts("#script li") == stored["lines"] and page.texts(".current") == ["timeout S1"]
+            page.choose("Undo")
+            assert page.texts("#script li") == stored["replaced"]
+
+
+def reload_without_a_build(page, root):
+    with serve(page, root, "raft") as url:
+        page.choose("Scenarios…", "split-vote", "S1", "Crash")
+        with edited(root, "pub struct Raft {", "pub struct Raft { missing"):
+            page.choose("Rebuild and replay")
+            page.visit(url)
+            page.choose("Undo")
+            page.visit(url)
+        page.choose("Rebuild and replay")
+        assert page.texts("#script li") == ["servers 4", "crash S1"]
+        page.choose("Undo")
+        page.expect("#caption", "A split vote")
 
 
 def time_and_fields(page, root):
@@ -250,7 +363,7 @@ def messages(page, root):
         page.choose("S1", "Crash")
         *_, flow, crash = page.texts("#script li")
         assert flow.endswith("ms") and crash == "crash S1"
-        page.choose("Restore the replaced lines")
+        page.choose("Undo")
         page.expect(".current", "flow 2s")
 
 
@@ -266,6 +379,8 @@ def unfinished_code(page, root):
         source.write_text(code.replace(start, f"{start} missing();"))
         page.choose("Rebuild and replay")
         page.expect("#report", "cannot find function `missing`")
+        # Each line of the message takes one row, so the carets stay below the name.
+        assert page.run(WRAPPED_ROWS) == 0
         source.write_text(code.replace(start, f'{start} println!("{MARKUP}"); if true {{ todo!("3B: start") }}'))
         page.choose("Rebuild and replay")
         page.expect(".current.failed", "start S1 a")
@@ -352,6 +467,7 @@ def recording(page, root):
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     in_order = [lost_entry, keyboard, menu_without_storage, time_and_fields, messages, slow_service]
+    in_order += [undo_and_redo, new_cluster, script_of_a_release, reload_without_a_build]
     in_order += [unfinished_code, wrong_code, two_leaders, paxos, kvraft1, recording]
     flows = {it.__name__: it for it in in_order}
     with contextlib.closing(Page()) as page:

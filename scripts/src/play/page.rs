@@ -27,8 +27,9 @@ const SHARED_MODULES: [&str; 10] = [
     include_str!("browser/controls.js"),
 ];
 
-const LIVE_MODULES: [&str; 4] = [
+const LIVE_MODULES: [&str; 5] = [
     include_str!("browser/hints.js"),
+    include_str!("browser/history.js"),
     include_str!("browser/session.js"),
     include_str!("browser/actions.js"),
     include_str!("browser/live.js"),

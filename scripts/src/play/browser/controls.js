@@ -64,7 +64,7 @@ function openMenu(box, title, text, actions) {
   menu.querySelector("button")?.focus();
 }
 
-function closeMenu() {
+export function closeMenu() {
   menu.hidden = true;
   menu.replaceChildren();
   restoreFocus();

@@ -63,7 +63,7 @@ function advice() {
     return "Slow motion: all clocks run. Click a server or a message to pause and act on it.";
   }
   if (hasNextStep()) {
-    return "Next goes forward in the script. An action here replaces its later lines.";
+    return "Next goes forward in the script. An action here replaces its later lines, and Undo brings them back.";
   }
   if (actionPicture().waiting.some((message) => !message.is_held && !message.is_blocked)) {
     return "Messages wait for you. Deliver or drop them, click a server, or press Play to let time run.";

@@ -2,12 +2,14 @@
 // Starts the page of `--web`, and handles its buttons and dialogs.
 
 import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
+import { closeMenu } from "./controls.js";
 import { button, byId, control, html } from "./dom.js";
 import { hint } from "./hints.js";
+import { setCheckpoint, store, versions } from "./history.js";
 import { animateNextStep, enqueue } from "./playback.js";
-import { append, ask, load, openScenario, playSlowMotion, preface, readFile, readScenarios, rebuild, resume, script, session, store } from "./session.js";
-import { START, actionPicture, commandOf, currentPicture, endOf, hooks, isFile, linesFromFile, state } from "./state.js";
-import { say, showStep } from "./view.js";
+import { append, ask, beginCluster, openScenario, playSlowMotion, preface, readScenarios, rebuild, resume, script, session, undoOrRedo } from "./session.js";
+import { START, actionPicture, commandOf, currentPicture, endOf, hooks, linesFromFile, state } from "./state.js";
+import { say } from "./view.js";
 
 const MAX_SERVERS = 9;
 
@@ -28,27 +30,31 @@ function updateControls() {
   control("save").disabled = state.steps.length === 0;
   byId("stopped").hidden = !stop;
   byId("heal").hidden = partition.length === 0;
-  byId("to-file").hidden = START.lines.length === 0 || isFile(state.lines);
-  byId("restore").hidden = session.replaced.length === 0;
-  byId("title").textContent = START.title + (session.scenario && linesFromFile() > 0 ? `: ${session.scenario}` : "");
+  control("undo").disabled = versions.undo.length === 0;
+  control("redo").disabled = versions.redo.length === 0;
+  byId("title").textContent = START.title + (state.scenario && linesFromFile() > 0 ? `: ${state.scenario}` : "");
   byId("seed").textContent = session.details.seed && `seed ${session.details.seed}`;
   byId("report").textContent = session.compileErrors || (stop ? session.details.report : "");
-  byId("report").className = session.compileErrors || !stop?.is_refusal ? "failure" : "note";
+  byId("report").className = session.compileErrors ? "failure compiler" : stop?.is_refusal ? "note" : "failure";
   if (!state.isAnimating || state.pictureIndex === 0) store();
 }
 
-/** Loads the file again, at the last step that the script shares with it. */
-async function returnToFile() {
-  const lines = await readFile();
-  const shared = linesFromFile();
-  await load(lines);
-  showStep(state.steps.filter((step) => step.line <= shared).length - 1);
+/** Handles Ctrl-Z, Ctrl-Shift-Z and Ctrl-Y. @param {KeyboardEvent} event */
+function onShortcut(event) {
+  const key = event.key.toLowerCase();
+  if (!(event.ctrlKey || event.metaKey) || event.altKey || (key !== "z" && key !== "y")) return;
+  // A half-typed line has the browser's own undo.
+  const isTyping = event.target === byId("command") && control("command").value !== "";
+  if (isTyping || document.querySelector("dialog[open]")) return;
+  event.preventDefault();
+  closeMenu();
+  enqueue(() => undoOrRedo(key === "y" || event.shiftKey ? "redo" : "undo"));
 }
 
 /** @param {number} size */
-function beginCluster(size) {
+function chooseSize(size) {
   newDialog.close();
-  enqueue(() => load([`servers ${size}`]));
+  enqueue(() => beginCluster(`servers ${size}`));
 }
 
 async function showScenarios() {
@@ -95,20 +101,21 @@ async function save(replace) {
 async function runTyped(line) {
   if (!commandOf(line)) return;
   if (/^\s*seed\s/i.test(line)) throw new Error("For a different seed, start `lab play` with --seed.");
-  await (/^\s*servers\s/i.test(line) ? load([line]) : append(line));
+  await (/^\s*servers\s/i.test(line) ? beginCluster(line) : append(line));
   if (control("command").value === line) control("command").value = "";
   await animateNextStep();
 }
 
-Object.assign(hooks, { partyActions, messageActions, hint, preface, afterDraw: updateControls, playAtEnd: playSlowMotion });
+Object.assign(hooks, { partyActions, messageActions, hint, preface, beforeTask: setCheckpoint, afterDraw: updateControls, playAtEnd: playSlowMotion });
+addEventListener("keydown", onShortcut);
 addEventListener("submit", (event) => event.preventDefault());
 byId("deliver-all").onclick = () => perform("deliver all");
 byId("drop-all").onclick = () => perform("drop all");
 byId("run").onclick = () => perform("flow 100ms");
 byId("heal").onclick = () => perform("heal");
 byId("rebuild").onclick = () => enqueue(rebuild);
-byId("to-file").onclick = () => enqueue(returnToFile);
-byId("restore").onclick = () => enqueue(() => load(session.replaced, Infinity));
+byId("undo").onclick = () => enqueue(() => undoOrRedo("undo"));
+byId("redo").onclick = () => enqueue(() => undoOrRedo("redo"));
 byId("prompt").onsubmit = () => enqueue(() => runTyped(control("command").value));
 
 byId("open").onclick = () => enqueue(showScenarios);
@@ -117,7 +124,7 @@ openDialog.onclick = () => openDialog.close();
 byId("new").onclick = () => enqueue(() => newDialog.showModal());
 byId("cancel-new").onclick = () => newDialog.close();
 for (let size = 1; size <= MAX_SERVERS; size++) {
-  byId("sizes").append(button({ label: `${size}`, run: () => beginCluster(size) }));
+  byId("sizes").append(button({ label: `${size}`, run: () => chooseSize(size) }));
 }
 
 byId("partition").onclick = () => enqueue(openPartitionDialog);

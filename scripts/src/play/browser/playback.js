@@ -24,6 +24,7 @@ export function enqueue(task) {
   document.body.dataset.busy = "true";
   lastTask = lastTask.then(async () => {
     try {
+      hooks.beforeTask();
       await task();
     } catch (error) {
       say(/** @type {Error} */ (error).message);

@@ -2,8 +2,10 @@
 // Changes the script, and has the server play it. `web.rs` defines the requests.
 
 /** @import { Run } from "./frames.js" */
+/** @import { Version } from "./history.js" */
 import { byId, html } from "./dom.js";
 import { stepsOf } from "./frames.js";
+import { recordChange, restore, travel } from "./history.js";
 import { animateNextStep, isInterrupted } from "./playback.js";
 import { START, actionPicture, commandOf, currentPicture, endOf, isFile, lineOf, state } from "./state.js";
 import { say, showPicture, showStep } from "./view.js";
@@ -20,7 +22,8 @@ const CLOCK_STEP_MS = 5;
 /** After this time the page says that it waits for the server. */
 const PATIENCE_MS = 1500;
 
-const STORAGE_KEY = "lab play";
+/** The file of the command line, as it was at the start. */
+const FIRST_FILE = START.lines;
 
 export const session = {
   /** @type {Details} */
@@ -28,15 +31,11 @@ export const session = {
   compileErrors: "",
   /** The step at which this script has failed with earlier code. @type {number | null} */
   failedStep: null,
-  /** The last script that has lost lines, as by a click in its middle. @type {string[]} */
-  replaced: [],
-  /** The name of the scenario from the menu. If empty, the file is that of the command line. */
-  scenario: "",
 };
 
 /** Returns a script as the server wants it. @param {string[]} lines */
-export function script(lines) {
-  return { lines, has_file: START.lines.length > 0 };
+export function script(lines, file = START.lines) {
+  return { lines, has_file: file.length > 0 };
 }
 
 /** Returns the server's answer, or throws an error for the user. @param {unknown} request */
@@ -56,21 +55,19 @@ export async function ask(request) {
 }
 
 /** @param {string[]} lines @param {number} from @returns {Promise<{run: Run, details: Details}>} */
-function replay(lines, from) {
+function replay(lines, from, file = START.lines) {
   const text = "Your code is still running. The tester stops an endless loop after some seconds.";
   const timer = setTimeout(() => say(text), PATIENCE_MS);
-  return ask({ play: { ...script(lines), from } }).finally(() => clearTimeout(timer));
+  return ask({ play: { ...script(lines, file), from } }).finally(() => clearTimeout(timer));
 }
 
 /** @param {string[]} lines @param {Details} details */
 function adopt(lines, details) {
-  const losesLines = state.lines.some((line, i) => commandOf(line) && line !== lines[i]);
-  if (lines === session.replaced) session.replaced = [];
-  if (losesLines && !state.isPlayingAhead && !isFile(state.lines)) session.replaced = state.lines;
   session.failedStep = null;
   state.lines = lines;
   session.details = details;
   session.compileErrors = "";
+  recordChange();
 }
 
 /** @param {string[]} lines */
@@ -91,11 +88,16 @@ export function preface() {
   return hasPassed ? "The earlier failure no longer happens. " : "";
 }
 
-/** Plays a whole script, and shows a step or else its failure. @param {string[]} lines */
-export async function load(lines, stepIndex = 0) {
-  const { run, details } = await replay(lines, 1);
+/**
+ * Plays a whole script, and shows a step or else its failure. `file` has the lines of its scenario.
+ * @param {Version} version @param {string[]} file
+ */
+async function load({ lines, stepIndex, scenario }, file) {
+  const { run, details } = await replay(lines, 1, file);
   const isSame = commandsOf(lines) === commandsOf(state.lines);
   const failedStep = isSame && hasFailed() ? state.steps.length - 1 : session.failedStep;
+  START.lines = file;
+  state.scenario = scenario;
   adopt(lines, details);
   state.steps = stepsOf(run);
   if (isSame) session.failedStep = failedStep;
@@ -109,7 +111,7 @@ async function continueWith(stepIndex, command) {
   const { run, details } = await replay(lines, lines.length);
   // For example, `cargo test` in a terminal has replaced the binary. The old pictures are wrong now.
   if (details.build !== session.details.build || (run.has_failed && run.steps.length === 0)) {
-    await load(state.lines, state.stepIndex);
+    await load(state, START.lines);
     throw new Error("Your code has changed, so the script was replayed. Repeat your last action.");
   }
   const [step] = stepsOf(run, endOf(stepIndex));
@@ -161,31 +163,35 @@ export async function readScenarios() {
   return (await ask("read_scenarios")).scenarios;
 }
 
-/** Returns the lines that the file has now. */
-export async function readFile() {
-  const file = session.scenario
-    ? (await readScenarios()).find(({ name }) => name === session.scenario)
-    : await ask("read_file");
-  START.lines = file?.lines ?? START.lines;
-  return START.lines;
+/** Returns the lines that a file has now. @param {string | null} scenario @returns {Promise<string[]>} */
+async function readFile(scenario) {
+  if (scenario === null) return [];
+  if (scenario === "") return (await ask("read_file")).lines ?? FIRST_FILE;
+  return (await readScenarios()).find(({ name }) => name === scenario)?.lines ?? [];
 }
 
 /** Makes a scenario the file of the page, and plays it. @param {Scenario} scenario */
 export async function openScenario({ name, lines, error }) {
   if (!lines) throw new Error(error);
-  const oldFile = START.lines;
-  // Only the user's own lines are worth restoring.
-  const replaced = isFile(state.lines) || state.steps.length <= 1 ? session.replaced : state.lines;
-  START.lines = lines;
-  try {
-    await load(lines);
-  } catch (error) {
-    START.lines = oldFile;
-    throw error;
-  }
-  session.scenario = name;
-  session.replaced = replaced;
+  await load({ lines, stepIndex: 0, scenario: name }, lines);
+}
+
+/** Begins a script without a file. @param {string} line Its command `servers`. */
+export function beginCluster(line) {
+  return load({ lines: [line], stepIndex: 0, scenario: null }, []);
+}
+
+/** @param {"undo" | "redo"} direction */
+export async function undoOrRedo(direction) {
+  await travel(direction, async (version) => load(version, await readFile(version.scenario)));
   showPicture();
+}
+
+/** Plays the script again. If the user has not changed it, the file's present lines replace it. */
+async function reload(stepIndex = state.stepIndex) {
+  const file = await readFile(state.scenario);
+  const lines = isFile(state.lines) && file.length > 0 ? file : state.lines;
+  await load({ lines: lines.length > 0 ? lines : ["servers 3"], stepIndex, scenario: state.scenario }, file);
 }
 
 export async function rebuild() {
@@ -193,43 +199,17 @@ export async function rebuild() {
   showPicture();
   say("Building…");
   await ask("rebuild");
-  const oldFile = START.lines;
-  try {
-    await load(isFile(state.lines) ? await readFile() : state.lines, state.stepIndex);
-  } catch (error) {
-    // After a typo in the file, the old lines stay. The next rebuild must read the file again.
-    if (state.lines.join("\n") === oldFile.join("\n")) START.lines = oldFile;
-    throw error;
-  }
+  await reload();
   if (!endOf(state.steps.length - 1).stop) say(`${preface()}Rebuilt and replayed. All lines pass.`);
-}
-
-/** Keeps the script for a reload of this tab, and for a new tab with the same address. */
-export function store() {
-  const lines = isFile(state.lines) ? null : state.lines;
-  const stored = { lines, stepIndex: state.stepIndex, replaced: session.replaced, scenario: session.scenario };
-  withStorages((storage) => storage.setItem(STORAGE_KEY, JSON.stringify({ [location.pathname]: stored })));
-}
-
-/** Calls `use` with the storage of all tabs, and then of this one. @param {(storage: Storage) => unknown} use */
-function withStorages(use) {
-  try {
-    use(localStorage);
-    use(sessionStorage);
-  } catch {
-    // The browser blocks its storage, or it is full. Then only a reload loses the script.
-  }
 }
 
 /** Loads the script from before a reload, or else the file, or else a new one. */
 export async function resume() {
-  let json = "{}";
-  withStorages((storage) => (json = storage.getItem(STORAGE_KEY) ?? json));
-  const stored = JSON.parse(json)[location.pathname] ?? {};
-  session.scenario = stored.scenario ?? "";
-  const file = await readFile();
-  state.lines = stored.lines ?? (file.length > 0 ? file : ["servers 3"]);
-  session.replaced = stored.replaced ?? [];
+  // Each picture stores the script, so the stored one must be back before a request can fail.
+  const { lines, stepIndex, scenario } = restore();
+  if (lines || scenario !== "") START.lines = [];
+  state.lines = lines ?? START.lines;
+  state.scenario = scenario;
   showStep(0);
-  await load(state.lines, stored.stepIndex);
+  await reload(stepIndex);
 }

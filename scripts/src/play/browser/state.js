@@ -14,6 +14,11 @@ export const START = JSON.parse(byId("start").textContent ?? "");
 
 export const state = {
   lines: START.lines,
+  /**
+   * The name of the script's file in the menu. It is empty for the file of the command line, and
+   * null for a new cluster. @type {string | null}
+   */
+  scenario: "",
   /** @type {Step[]} */
   steps: [],
   stepIndex: 0,
@@ -35,6 +40,7 @@ export const hooks = {
   messageActions: () => [],
   hint: () => "",
   preface: () => "",
+  beforeTask: () => {},
   afterDraw: () => {},
   playAtEnd: async () => {},
 };
