@@ -60,8 +60,10 @@ function copiesOf(message) {
   const { from, target, method, request, t } = message;
   const isServer = from.kind === "server";
   const operation = isServer ? undefined : from.operations.findLast((one) => one.t <= t && t <= one.to);
-  const calls = [...inView(messages, operation?.t ?? 0, operation?.to ?? end)].filter((one) =>
-    one.from === from && one.method === method && (one === message || one.t !== t) && one.t >= (operation?.t ?? 0) && (!isServer || one.target === target));
+  // The network's copies of a request have its time, and are not retries.
+  const others = [...inView(messages, operation?.t ?? 0, operation?.to ?? end)].filter((one) => one === message || one.t !== t);
+  const calls = others.filter((one) =>
+    one.from === from && one.method === method && one.t >= (operation?.t ?? 0) && (!isServer || one.target === target));
   const place = calls.indexOf(message);
   const first = calls.findLastIndex((one, i) => i < place && one.request !== request) + 1;
   const last = calls.findIndex((one, i) => i > place && one.request !== request);
@@ -191,9 +193,12 @@ function showLogsOfGroup(group, logs) {
   if (isTooWide() && readings.size) for (const cell of table.querySelectorAll(".status")) cell.remove();
   // The last box shows how long a log is, so it comes last.
   const lastBoxes = rows.map((boxes) => boxes.pop());
-  while (rows.some((boxes) => boxes.length) && isTooWide()) {
-    for (const boxes of rows) boxes.shift()?.classList.add("short");
-  }
+  const shorten = (count) => rows.forEach((boxes) => boxes.forEach((box, i) => box.classList.toggle("short", i < count)));
+  // Each measurement lays out all boxes. Few fit into the panel, so begin with all of them short.
+  let count = Math.max(...rows.map((boxes) => boxes.length));
+  shorten(count);
+  while (count > 0 && !isTooWide()) shorten(--count);
+  if (isTooWide()) shorten(count + 1);
   if (isTooWide()) for (const box of lastBoxes) box?.classList.add("short");
 }
 
