@@ -32,6 +32,9 @@ if (data.is_stalled) passages.forEach((passage) => delete passage.rank);
 const hasRanks = passages.some(({ rank }) => rank !== undefined);
 const dimming = { isOn: hasRanks };
 
+/** @type {{ t: number, lane: object }[]} */
+const allOperations = lanes.flatMap((/** @type {any} */ lane) => lane.operations);
+
 /** The messages, marks and operations that belong to the story. */
 const told = new Set();
 
@@ -62,7 +65,7 @@ function laneOfStep(event, ids) {
 function findInLanes(passage) {
   const { t, sent, servers: ids = [] } = passage;
   const message = messages.find((one) => one.event.entered === sent);
-  const operation = sent || ids.length ? undefined : lanes.flatMap((one) => one.operations).find((one) => one.t === t);
+  const operation = sent || ids.length ? undefined : allOperations.find((one) => one.t === t);
   const event = events.find((/** @type {{ t: number }} */ one) => one.t >= t);
   // The page may not have this part of a long run.
   if (!message && !(event?.t <= t + ONE_STEP)) return;
