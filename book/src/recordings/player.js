@@ -74,11 +74,12 @@ document.write(`<!doctype html>
       <ul id="messages" tabindex="0"></ul>
     </section>
     <section id="script-panel">
-      <div class="bar"><h2>Script</h2><small id="seed" class="right"></small></div>
+      <div class="bar">
+        <h2>Script</h2><small id="seed"></small>
+        <span class="live right"><button id="undo" title="Key: Ctrl-Z">Undo</button><button id="redo" title="Key: Ctrl-Shift-Z">Redo</button></span>
+      </div>
       <ol id="script"></ol>
       <form id="prompt" class="live">
-        <button id="to-file" type="button" hidden>Back to the file</button>
-        <button id="restore" type="button" hidden>Restore the replaced lines</button>
         <input id="command" list="forms" placeholder="add a line: crash S0" aria-label="Next line of the script" autocomplete="off">
         <datalist id="forms"></datalist>
       </form>
@@ -100,6 +101,7 @@ document.write(`<!doctype html>
     <dt>in 212 ms<dd>An <code>Instant</code> among the fields, as its server's clock sees it.
     <dt>← → Home End<dd>Go to another step.
     <dt>p, Space<dd>Play or pause.
+    <dt class="live">Ctrl-Z, Ctrl-Shift-Z<dd class="live">Undo or redo a change of the script.
     <dt>0 to 8, Escape<dd>Open or close the menu of a server.
   </dl>
   <button id="close-help">Close</button>
@@ -200,6 +202,10 @@ section > .bar, section > .legend { padding: .4rem .7rem; margin: 0; }
 #logs, #messages, #fields, #script, #output, #report { overflow: auto; }
 #report { flex: none; margin: 0; padding: .5rem .8rem; max-height: 22vh; white-space: pre-wrap; }
 #report.failure { border-color: var(--alarm); }
+/* A wrapped line would part the compiler's marks from their code. The other panels show old code. */
+#report.compiler { white-space: pre; max-height: 55vh; }
+#left:has(.compiler) { grid-column: span 2; }
+#left:has(.compiler) + #panels { display: none; }
 .legend { font-size: .8rem; color: var(--soft); }
 .legend i { width: .9rem; height: .9rem; margin-left: .2rem; }
 
@@ -285,7 +291,7 @@ ol li::before { content: attr(data-line); float: left; width: 4ch; margin-left: 
 .failed::after { content: " ✗ fails"; font-weight: 700; }
 .refused::after { content: " (stops)"; font-weight: 700; }
 .warning { background: #fff8dc; }
-#prompt { display: grid; grid-template-columns: 100%; gap: .3rem; padding: .4rem; }
+#prompt { display: grid; grid-template-columns: 100%; padding: .4rem; }
 
 /* A recording inside another page */
 @media (max-width: 900px) {
@@ -416,6 +422,7 @@ export const START = JSON.parse(byId("start").textContent ?? "");
 
 export const state = {
   lines: START.lines,
+  scenario: "",
   steps: [],
   stepIndex: 0,
   pictureIndex: 0,
@@ -430,6 +437,7 @@ export const hooks = {
   messageActions: () => [],
   hint: () => "",
   preface: () => "",
+  beforeTask: () => {},
   afterDraw: () => {},
   playAtEnd: async () => {},
 };
@@ -948,6 +956,7 @@ export function enqueue(task) {
   document.body.dataset.busy = "true";
   lastTask = lastTask.then(async () => {
     try {
+      hooks.beforeTask();
       await task();
     } catch (error) {
       say(/** @type {Error} */ (error).message);
@@ -1090,7 +1099,7 @@ function openMenu(box, title, text, actions) {
   menu.querySelector("button")?.focus();
 }
 
-function closeMenu() {
+export function closeMenu() {
   menu.hidden = true;
   menu.replaceChildren();
   restoreFocus();
