@@ -70,7 +70,9 @@ def check_step(page, number, time, text):
         assert lines <= set(re.findall(SOURCE_LINE, rows["code"])), rows
         assert "reply lost" not in text or not rows["outcome"].startswith("answered"), rows
     elif operation := re.match(r"(client \d+): (.*?)(?: \((returns|has not).*)?$", text):
-        assert rows["operation"] == f"{operation[1]} {operation[2]}", rows
+        # The report ends at the wrong result, but the page has later results too.
+        shown = rows["operation"].split(" ⇒ ")[0] if operation[3] == "has not" else rows["operation"]
+        assert shown == f"{operation[1]} {operation[2]}", rows
         assert_same_time(time, rows["from"])
     else:
         assert_same_time(time, page.texts("#states h2")[0])

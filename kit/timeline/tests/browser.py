@@ -557,7 +557,7 @@ def main():
             check_states(browser, dslogs, folder / "states")
             check_delays(browser, dslogs, folder / "delays")
             check_damaged(browser, dslogs, folder / "1000")
-            stored = sorted(RELEASES.glob("*/*/trace.jsonl"))
+            stored = sorted(RELEASES.glob("**/trace.jsonl"))
             assert stored, RELEASES
             for number, trace in enumerate(stored):
                 browser.open(write_page(dslogs, shutil.copytree(trace.parent, folder / f"stored-{number}")))
