@@ -93,9 +93,13 @@ def check_operations(page, bundle):
     boxes = page.run("return lanes.flatMap(it => it.operations).map(it => [it.text, it.partition ?? null])")
     assert len(boxes) == begun and sum(partition is not None for _, partition in boxes) == len(history) > 0
     assert not [text for text, _ in boxes if " -> " in text]
-    assert page.run("""const [{ t, to, lane }] = misfits;
-        return view.from <= t && to <= view.to
-            && stage.scrollTop <= lane.top && lane.top + lane.height <= stage.scrollTop + stage.clientHeight""")
+    # In the lower window, not all servers fit above the clients.
+    for height in [600, 800]:
+        page.resize(1280, height)
+        page.open(bundle / "timeline.html")
+        assert page.run("""const [{ t, to, lane }] = misfits;
+            return view.from <= t && to <= view.to
+                && stage.scrollTop <= lane.top && lane.top + lane.height <= stage.scrollTop + stage.clientHeight"""), height
 
 
 def check_code_rows(page):

@@ -18,7 +18,8 @@ const ENDS = {
 /** The messages by the indexes of their calls. */
 const calls = new Map();
 /** For each thread: the message that it handles, and the latest one that it has sent. */
-const [handledBy, sentBy] = [new Map(), new Map()];
+const handledBy = new Map();
+const sentBy = new Map();
 /** The entries in the latest AppendEntries of a leader to a peer. */
 const appends = new Map();
 

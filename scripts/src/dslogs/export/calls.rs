@@ -120,7 +120,8 @@ impl SubTrace {
         }
         // A fault may delay a request before the network has it, or a reply afterwards.
         for (step, call) in steps_of_calls {
-            let (step, call) = (&mut run.steps[step], &calls.all()[call]);
+            let step = &mut run.steps[step];
+            let call = &calls.all()[call];
             match step.kind {
                 StepKind::Send(_) => step.nanos = call.sent,
                 StepKind::End(_) => step.nanos = call.ended.unwrap_or(step.nanos),
