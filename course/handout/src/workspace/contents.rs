@@ -63,7 +63,7 @@ const MR_APPS: &str = "mrapps";
 /// with the previous updater, which leaves that line. So only the next release can drop it.
 pub(crate) const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
 
-const STUDENT_DOCS: [&str; 8] = [
+const STUDENT_DOCS: [&str; 9] = [
     "bundle.md",
     "dslogs.md",
     "dstest.md",
@@ -71,6 +71,7 @@ const STUDENT_DOCS: [&str; 8] = [
     "faults.md",
     "platforms.md",
     "processes.md",
+    "store-operations.md",
     "timeline.md",
 ];
 

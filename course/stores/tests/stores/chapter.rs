@@ -1,4 +1,4 @@
-//! Runs the commands that the chapter "Run your store" gives for backups and lost disks.
+//! Runs the commands that the guide "Operate your store" gives for backups and lost disks.
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use crate::support::{KVRAFT, Store, remove};
 
-const CHAPTER: &str = include_str!("../../../../book/src/run-your-store.md");
+const CHAPTER: &str = include_str!("../../../../docs/store-operations.md");
 
 const BACK_UP: &str = "tar -chzf";
 const RESTORE: &str = "tar -xzf";
