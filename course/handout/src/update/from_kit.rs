@@ -22,8 +22,8 @@ const UPDATE_COMMAND_SOURCE: &str = "scripts/src/lab/update.rs";
 /// The handbook of a workspace without that command describes a `git pull`.
 const PULL_WARNING: &str = "\
 If a class uses this workspace, its students must not update with `git pull`.
-Send them the message under \"Workspaces from older releases\" in the kit's
-docs/upgrading.md.
+Send them the message under \"Workspaces without `lab update`\" in the kit's
+CHANGELOG.md.
 ";
 
 /// What the user asks for.

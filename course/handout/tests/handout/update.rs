@@ -273,7 +273,7 @@ fn only_a_change_of_the_kit_leads_to_the_upgrade_steps() {
     let record = workspace.read(".handout.json").replace("src/lab/update.rs", "src/lab/gone.rs");
     workspace.write(".handout.json", &record);
     let text = workspace.update("");
-    assert!(text.contains("docs/upgrading.md") && text.contains("not update with `git pull`"));
+    assert!(text.contains("CHANGELOG.md") && text.contains("not update with `git pull`"));
 }
 
 #[test]
