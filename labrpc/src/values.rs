@@ -4,6 +4,9 @@
 //! snapshot and saved state passes through [`codec::encode`](crate::codec::encode), which describes
 //! it here during a replay. Messages and states get these values before they become steps, so no
 //! reader of steps decodes anything.
+//!
+//! Some values stay bytes: a string, a value above [`MAX_VALUE_BYTES`], a value with a map whose
+//! keys are neither strings nor numbers, and different values that have the same bytes.
 
 #![expect(clippy::disallowed_types, reason = "a lock of labrt would change the run")]
 

@@ -11,7 +11,8 @@
 //! same kind and the same source line of the check or panic. A violated invariant, the source line
 //! that violated it, and a proved cause must match too. A liveness failure never shrinks to a
 //! single server. Any other single-server run counts only if a client completes an operation, since
-//! many Rafts do nothing without peers.
+//! many Rafts do nothing without peers. After a timeout, the search tries no other tests, because
+//! their timeouts could come from a different bug.
 //!
 //! | file | contents |
 //! |---|---|

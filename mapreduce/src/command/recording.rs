@@ -1,7 +1,7 @@
 //! Records a job for its timeline: `mrcoordinator --timeline FOLDER`.
 //!
 //! The folder gets the files of a failure bundle, so the page `timeline.html` and the
-//! program `dslogs` can show the job. `docs/bundle.md` describes the files. Every time
+//! program `dslogs` can show the job. `docs/formats.md` describes the files. Every time
 //! in them counts from the start of the job, on the clock of the coordinator.
 
 use std::fs::{self, File};

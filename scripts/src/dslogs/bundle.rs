@@ -1,4 +1,4 @@
-//! Reads the folder that a failed run leaves behind; `docs/bundle.md` describes it.
+//! Reads the folder that a failed run leaves behind; `docs/formats.md` describes it.
 
 use std::io::{self, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};

@@ -3,6 +3,11 @@
 //! Cargo rebuilds only if a source is newer than the build, so it misses a restored backup. The
 //! compiler lists the sources of `NAME-HASH` in the dep-info file `NAME-HASH.d`. The first check
 //! after a build stores their hashes next to that file, and later checks compare them.
+//!
+//! A lab's sources are its Rust files, the files that they include, and its `Cargo.toml`. If Cargo
+//! has missed a change, the tools build again. `cargo test` fails once instead of running the old
+//! code. Before the hashes are stored, it cannot tell a restored file from a `chmod`, so it only
+//! warns, and does not count the result.
 
 #![expect(clippy::disallowed_methods, reason = "files have real times")]
 

@@ -1,4 +1,6 @@
 //! Finds the steps that a failed check names. A report shows all of them, whatever their length.
+//!
+//! If two steps contradict each other and either may be wrong, the report marks neither.
 
 use record::description::Change;
 use record::{FailureKind, Finding, InvariantViolation, WriteRole};

@@ -1,5 +1,5 @@
 //! Parses `LAB_EDITS`, which modifies the run that a seed produces. `lab explain` sets it to shrink
-//! a failure; see `docs/bundle.md`.
+//! a failure; see `docs/formats.md`.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroUsize;

@@ -1,8 +1,13 @@
 //! The failure bundle: a folder that explains a failed run (`LAB_BUNDLE`).
 //!
-//! `docs/bundle.md` describes the format. The tester writes all files into a
+//! `docs/formats.md` describes the format. The tester writes all files into a
 //! draft folder next to the final path. Renaming this folder makes all files
 //! appear at the same time.
+//!
+//! The tester records nothing until a simulated run fails. It then replays the seed, once for the
+//! report's steps and once with all events and debug lines, while other tests wait. If a debug line
+//! changes the run, it records again without the extra lines, and the bundle names that line. A
+//! stack overflow and a stuck run are replayed too, and then end the process.
 
 mod recording;
 mod tail;

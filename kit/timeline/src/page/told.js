@@ -15,7 +15,7 @@
  */
 
 /**
- * The contents of `story.json`; `docs/bundle.md` describes them.
+ * The contents of `story.json`; `docs/formats.md` describes them.
  * @type {{
  *   deciding?: [number, number] | null,
  *   risks?: { t: number, failed: number, tries: number }[],

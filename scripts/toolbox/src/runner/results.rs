@@ -1,7 +1,7 @@
 //! Accumulates the results of a batch of test runs, and merges those of several machines.
 //!
 //! These types also define the format of the file that `--json` writes.
-//! `docs/dstest.md` describes the format.
+//! `docs/formats.md` describes the format.
 
 mod failures;
 mod tally;
