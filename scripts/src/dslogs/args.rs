@@ -18,6 +18,10 @@ use super::topic::{self, Topic};
 ///
 /// dslogs also shows all lines that are not debug lines, and does not change them. It
 /// prints a line of `#` characters before them.
+///
+/// A debug line begins with six digits and a topic, so logs of other programs work too. A log may
+/// be in gzip, or in UTF-16 with a byte order mark. It may have colours, and the prefixes of CI,
+/// Docker or nextest.
 #[derive(Debug, Parser)]
 #[command(name = "dslogs", version, after_help = after_help())]
 pub(crate) struct Args {

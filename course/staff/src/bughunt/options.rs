@@ -136,7 +136,15 @@ bughunt never changes the sources in the working tree. It copies the files as th
 uncommitted changes and without ignored files. In the working tree, only \
 three options write files: --refresh rewrites patches, --output writes the table, and --renew \
 writes reports. \
-docs/bugs.md explains the catalogue and the table.
+docs/bugs.md explains the method.
+
+A cell of the table has the test and the seed that caught the bug, and the CPU time until then. \
+`names CAUSE` is the cause in the report, and `only with views` means that only a check of the \
+servers' views found the bug. The other cells are:
+  missed       all runs passed
+  not decided  the time ran out, or a test reached --timeout or ran out of resources
+  false alarm  the test fails without the bug too, so the test is wrong
+  not run      with --first-catch, the other group of tests caught the bug
 
 Exit status: 0 if tests caught every bug; 1 if a bug escaped or newly needs views, if another patch or a step of a plan has an \
 unexpected result, or if a failure report \
