@@ -8,6 +8,16 @@
 //! report's steps and once with all events and debug lines, while other tests wait. If a debug line
 //! changes the run, it records again without the extra lines, and the bundle names that line. A
 //! stack overflow and a stuck run are replayed too, and then end the process.
+//!
+//! In a long run, each file keeps what leads up to the failure:
+//!
+//! | file | what remains |
+//! |---|---|
+//! | `trace.jsonl` | the last 20 MiB, and an outline of earlier events; each part of the outline is omitted if it exceeds 1 MiB |
+//! | `log.txt` | the last 8 MiB, of at most the last 40,000 calls; a line with the topic `WARN` marks each cut |
+//! | `story.txt` | the last 4 MiB; nothing if the run has more than 300,000 calls |
+//! | `failure.txt`, `servers.txt`, the message | 250,000 characters at each end |
+//! | `threads.txt`, attachments, the page | the whole file if it fits, otherwise a warning; `lab explain` always adds the page |
 
 mod recording;
 mod tail;
