@@ -106,9 +106,16 @@ impl Claims {
             ));
         }
         if leader != life {
-            let message = format!("{life} leads in term {term} again, after a crash");
+            let message = format!(
+                "{life} leads in term {term} again, according to its {first_call} before a crash \
+                 and its {call} after it"
+            );
+            let hint = causes::possible([
+                "the server does not save or restore its term (rules 2 and 3 of raft-2c)",
+                "it restores its role, but a server must restart as a follower (rule 3 of raft-2c)",
+            ]);
             return Err(Mistake::new(
-                finding!(Violation { term, servers: [life.server], compared: "role" }),
+                finding!(Violation { term, servers: [life.server], compared: "role", hint }),
                 message,
             ));
         }

@@ -9,6 +9,7 @@ use bytes::Bytes;
 use labrt::storage::Persister;
 use labrt::sync::Mutex;
 use labrt::thread::sleep;
+use tester::faults::Machine;
 use tester::unstable::Shared;
 use tester::{Context, FailureKind, fail, finding};
 
@@ -44,6 +45,11 @@ impl Ledger {
     /// Passes a call of a server to the comparison with Figure 2.
     pub(crate) fn note(&self, life: Life, note: &Note) {
         self.context.state().note_for_comparison(life.server, note);
+    }
+
+    /// Returns the machine of the server that is being constructed, if the test has faults.
+    pub(crate) fn booting_machine(&self) -> Option<Arc<Machine>> {
+        self.context.faults()?.booting()
     }
 
     /// Returns whether a scenario controls the services.
@@ -108,7 +114,12 @@ impl Ledger {
     }
 
     /// Starts a new incarnation of a server with this storage.
-    pub(crate) fn begin(&self, life: Life, persister: &Arc<Persister>) {
+    pub(crate) fn begin(
+        &self,
+        life: Life,
+        persister: &Arc<Persister>,
+        machine: Option<Arc<Machine>>,
+    ) {
         let i = life.server;
         let snapshot = match self.snapshots {
             Snapshots::Off => Bytes::new(),
@@ -133,6 +144,7 @@ impl Ledger {
         }
         let log = &mut logs.servers[i];
         log.incarnation = life.incarnation;
+        log.machine = machine;
         log.last_applied = 0;
         log.snapshot_end = 0;
         if self.edition == Edition::Y2025 {

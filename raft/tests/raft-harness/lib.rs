@@ -243,7 +243,9 @@ impl Harness {
     /// Returns the term of server `i` and whether it leads, if it is running.
     #[track_caller]
     pub fn state(&self, i: usize) -> Option<(u64, bool)> {
-        Some(self.cluster.node(i)?.claim())
+        let node = self.cluster.node(i)?;
+        let state = node.claim();
+        (!node.has_crashed()).then_some(state)
     }
 
     /// Returns whether every running server is in this term.
@@ -259,7 +261,9 @@ impl Harness {
             self.context.check();
             let mut leaders: BTreeMap<u64, Vec<Life>> = BTreeMap::new();
             for node in self.cluster.connected().into_iter().filter_map(|i| self.cluster.node(i)) {
-                if let (term, true) = node.state() {
+                if let (term, true) = node.state()
+                    && !node.has_crashed()
+                {
                     leaders.entry(term).or_default().push(node.life());
                 }
             }

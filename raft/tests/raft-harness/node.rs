@@ -8,6 +8,7 @@ use bytes::Bytes;
 use labrpc::Service;
 use labrt::{thread, time, trace};
 use serde::{Deserialize, Serialize};
+use tester::faults::Machine;
 use tester::{Factory, Node, Setup, Watch};
 
 use super::comparison::Note;
@@ -75,6 +76,8 @@ pub struct RaftNode {
     life: Life,
     ledger: Arc<Ledger>,
     killed: AtomicBool,
+    /// Only a test with faults has one.
+    machine: Option<Arc<Machine>>,
     /// Only a scenario has one.
     valve: Option<Arc<Valve>>,
 }
@@ -103,7 +106,7 @@ impl RaftNode {
         if !tester::unstable::lab_logs("LOG1") {
             log::debug!(target: "LOG1", "S{} starts #{index} in T{term}", self.life.server);
         }
-        if !self.is_killed() {
+        if !self.has_crashed() {
             self.ledger.takes(self.life, index, term, command);
         }
         Some((index, term))
@@ -116,7 +119,7 @@ impl RaftNode {
         let began = time::peek();
         let (term, leads) = self.raft.state();
         self.note(&Note::State(began, (term, leads)));
-        if !self.is_killed() {
+        if !self.has_crashed() {
             self.ledger.reports(self.life, term, earliest);
         }
         (term, leads)
@@ -126,7 +129,7 @@ impl RaftNode {
     #[track_caller]
     pub(crate) fn claim(&self) -> (u64, bool) {
         let (term, leads) = self.state();
-        if leads && !self.is_killed() {
+        if leads && !self.has_crashed() {
             self.ledger.leads(self.life, term);
         }
         (term, leads)
@@ -137,9 +140,9 @@ impl RaftNode {
         take_snapshot(&*self.raft, &self.ledger, self.life, index, snapshot);
     }
 
-    /// Passes a result to the comparison with Figure 2. After `kill`, any result is right.
+    /// Passes a result to the comparison with Figure 2. After a crash, any result is right.
     fn note(&self, note: &Note) {
-        if trace::is_recorded() && !self.is_killed() {
+        if trace::is_recorded() && !self.has_crashed() {
             self.ledger.note(self.life, note);
         }
     }
@@ -160,10 +163,11 @@ impl RaftNode {
         Some(self.view()?.log(super::rules::SHOWN_TERMS))
     }
 
-    /// Returns whether this server was killed. The harness does not check the
-    /// reports of a killed server.
-    fn is_killed(&self) -> bool {
+    /// Returns whether this server was killed, or its machine has failed. Its code may still run,
+    /// but its saves are lost, so its answers count for nothing.
+    pub(crate) fn has_crashed(&self) -> bool {
         self.killed.load(Ordering::Relaxed)
+            || self.machine.as_ref().is_some_and(|it| it.has_failed())
     }
 }
 
@@ -197,14 +201,15 @@ impl Node for RaftNode {
 /// Starts a server: a Raft, and an applier that writes into the ledger.
 pub(crate) fn start(make: &MakeRaft, ledger: &Arc<Ledger>, setup: Setup) -> RaftNode {
     let life = Life { server: setup.me, incarnation: setup.incarnation };
-    ledger.begin(life, &setup.persister);
+    let machine = ledger.booting_machine();
+    ledger.begin(life, &setup.persister, machine.clone());
     let valve = ledger.is_scripted().then(|| Arc::new(Valve::new()));
     let (raft, applied) = make.make(setup, valve.clone());
     let ledger = Arc::clone(ledger);
     let applier =
         Applier { life, applied, raft: Arc::downgrade(&raft), ledger: Arc::clone(&ledger) };
     thread::go(format!("applier {}", life.server), move || applier.run());
-    RaftNode { raft, life, ledger, killed: AtomicBool::new(false), valve }
+    RaftNode { raft, life, ledger, killed: AtomicBool::new(false), machine, valve }
 }
 
 fn take_snapshot(raft: &dyn Peer, ledger: &Ledger, life: Life, index: u64, snapshot: Bytes) {

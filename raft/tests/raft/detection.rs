@@ -5,12 +5,14 @@
 //! test of the course runs in its own process, because some of these mistakes
 //! end the whole process.
 
+use labrt::thread::sleep;
+use tester::faults::Faults;
 use tester::{Context, Net, caught};
 
 use crate::agreement::{basic_agree, concurrent_starts};
 use crate::broken::{Mistake, broken};
 use crate::election::initial_election;
-use crate::harness::{Edition, Harness, MakeRaft};
+use crate::harness::{Edition, Harness, MakeRaft, Proposal, ms, reference};
 use crate::persistence::persist_1;
 use crate::snapshot::{Fault, snap_common};
 
@@ -160,6 +162,23 @@ caught!(
     "a planted panic in a handler",
     "tests/raft/broken.rs:"
 );
+
+/// The failed machine elects itself and commits, but saves nothing. So after the restart, the same
+/// term has a leader again, and the same index gets a different command.
+#[test]
+fn answers_and_commands_after_a_crash_count_for_nothing() {
+    tester::test_in_virtual_time("Test: a server runs on after its crash", |ctx| {
+        Faults::new(ctx);
+        let h = Harness::new(ctx, reference(), 1, Net::Reliable);
+        h.cluster().machine(0).expect("the test has faults").fail();
+        sleep(ms(2000));
+        assert_eq!(h.submit(0, &Proposal::from(1)), Some((1, 1)));
+        sleep(ms(1000));
+        assert_eq!(h.state(0), None);
+        h.cluster().restart(0);
+        assert_eq!(h.one(2, 1, true), 1);
+    });
+}
 
 /// `cargo test -p raft 2a` runs no test. The process then names the filter that was meant.
 #[test]

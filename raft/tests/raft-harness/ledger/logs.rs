@@ -36,8 +36,10 @@ impl Logs {
     }
 
     /// Returns whether this is the server's current incarnation, which alone may add to its log.
+    /// After its machine has failed, it may apply entries whose saves are lost.
     pub(super) fn is_current(&self, life: Life) -> bool {
-        self.servers[life.server].incarnation == life.incarnation
+        let ServerLog { incarnation, machine, .. } = &self.servers[life.server];
+        *incarnation == life.incarnation && !machine.as_ref().is_some_and(|it| it.has_failed())
     }
 
     /// Remembers that server `i` applied a command. Returns an error if a

@@ -1,6 +1,9 @@
 //! Stores the commands that one server applied, and encodes them as a snapshot.
 
+use std::sync::Arc;
+
 use bytes::{Buf, BufMut, Bytes};
+use tester::faults::Machine;
 
 /// How many bytes the length of a command takes in a snapshot.
 const LENGTH_BYTES: usize = size_of::<u32>();
@@ -14,6 +17,8 @@ const NO_COMMAND: u32 = u32::MAX;
 pub(super) struct ServerLog {
     /// The incarnation that may add to this log.
     pub(super) incarnation: u64,
+    /// Its machine, if the test has faults.
+    pub(super) machine: Option<Arc<Machine>>,
     /// The last index that this incarnation applied.
     pub(super) last_applied: u64,
     /// The last index in the latest snapshot of this server.
