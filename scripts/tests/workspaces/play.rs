@@ -98,6 +98,7 @@ fn a_scenario_fails_on_its_bug_with_every_seed() {
         ("snapshot_replaces_log", "raft-2d:1"),
         ("snapshot_keeps_entries", "raft-2d:6"),
         ("late_snapshot", "raft-2d:5"),
+        ("late_snapshot", "old-snapshot-after-a-restart"),
         ("rejected_heartbeats", "raft-2a:20"),
         ("lost_snapshot", "lost-snapshot-counts"),
         ("overtaken_snapshot", "applier-misses-snapshot"),
