@@ -118,7 +118,7 @@ impl Job<'_> {
             self.compare(&self.checked_lines(outputs, when), &expected, when);
         }
         self.compare(&self.final_output_lines(), &expected, "when the coordinator ended");
-        if self.plan.faults == 0 && self.plan.walk.is_none() {
+        if self.plan.faults == 0 && self.plan.walk.is_none() && !self.plan.has_long_stalls {
             self.check_ends_of_workers(&expected);
         }
         for poll in 0.. {

@@ -53,6 +53,8 @@ pub struct Plan {
     pub walk: Option<tester::faults::Faults>,
     /// A crash of a late attempt. It needs file interception.
     pub trap: Option<Trap>,
+    /// Whether the coordinator stalls for so long that a worker may think that it is gone.
+    pub has_long_stalls: bool,
     /// Whether this is the simulated version of a test with real processes: the coordinator learns
     /// of each closed connection, and only the `crash` application gets new workers.
     #[doc(alias = "simulated version")]
@@ -62,6 +64,16 @@ pub struct Plan {
 impl Plan {
     /// Returns the plan of a job without faults.
     pub fn new(app: Arc<dyn App>, inputs: Vec<String>, reduces: usize, workers: usize) -> Self {
-        Plan { app, inputs, reduces, workers, faults: 0, walk: None, trap: None, is_twin: false }
+        Plan {
+            app,
+            inputs,
+            reduces,
+            workers,
+            faults: 0,
+            walk: None,
+            trap: None,
+            has_long_stalls: false,
+            is_twin: false,
+        }
     }
 }

@@ -15,7 +15,7 @@ use tester::unstable::Shared;
 use tester::{Context, finding};
 
 use crate::short_job::{Phase, short_job};
-use crate::{Check, Job, Program, Site, Solution};
+use crate::{Check, Job, Plan, Program, Site, Solution, WITH_FAULTS};
 pub(crate) use stalls::StallInjector;
 
 /// A timer that began with the task fires just after this time.
@@ -32,6 +32,9 @@ const MAX_HANG_TIME: Duration = Duration::from_secs(16);
 
 /// For how long after the start the requests for tasks can be stalled.
 const STARTUP_WINDOW: Duration = Duration::from_millis(500);
+
+/// The age of a task from which a stall may begin that lasts across its time limit.
+const LONG_STALL_START: Duration = Duration::from_millis(5_500);
 
 /// The event that the report of each phase's first task races with.
 #[derive(Clone, Copy, PartialEq)]
@@ -109,6 +112,48 @@ pub fn stall_first_requests(test: &Context, solution: Solution) {
         }
         stalls.finish().into_iter().map(Some).collect()
     });
+}
+
+/// Runs a job for each call site that the coordinator reaches while the last task of a phase hangs.
+/// The stall there lasts until well after the task's time limit, so a timer fires in the middle of
+/// a handler.
+pub fn stall_across_timeout(test: &Context, solution: Solution) {
+    let site = Site::new(test);
+    // A stalled report may block the requests for tasks, so one series of jobs has no such report.
+    for other_task_time in [Duration::ZERO, LONG_STALL_START + POLL_INTERVAL] {
+        try_each_stall_point(None, |target| {
+            let stalls = StallInjector::new(target, TASK_TIMEOUT, false);
+            let injector = Arc::clone(&stalls);
+            let attempt_counts = Shared::new([0; 2]);
+            let hook = move |worker: &Program, phase, _: &str| {
+                let number = attempt_counts.with(|counts| {
+                    counts[phase as usize] += 1;
+                    counts[phase as usize]
+                });
+                if number == 1 {
+                    let deadline = time::peek() + BEFORE_TASK_TIMEOUT;
+                    worker.note_fault("was paused by the test in its task".to_owned());
+                    thread::sleep(LONG_STALL_START);
+                    injector.allow_until(deadline);
+                    // If this worker came back during a later stall, it would hide the race by
+                    // taking the task that has expired.
+                    thread::sleep(4 * TASK_TIMEOUT);
+                } else if number == 2 {
+                    thread::sleep(other_task_time);
+                } else {
+                    // If the next phase has begun too early, it meets this attempt.
+                    thread::sleep(Duration::from_secs(2));
+                }
+            };
+            let (folder, plan) = short_job(2, 3, Box::new(hook));
+            let plan = Plan { has_long_stalls: true, ..plan };
+            let mut job = Job::start(solution, &site, folder.path(), plan);
+            stalls.inject(&job);
+            // The limit only ends a job that hangs.
+            job.check_after(|| true, 10 * WITH_FAULTS);
+            stalls.finish().into_iter().map(Some).collect()
+        });
+    }
 }
 
 /// Runs a job without a stall, and then one for each target that any job has reached.

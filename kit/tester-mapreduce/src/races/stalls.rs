@@ -1,6 +1,6 @@
 //! Stalls the MapReduce coordinator at one call site, and calls it concurrently during the stall.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::panic::Location;
 use std::sync::Arc;
 
@@ -9,6 +9,7 @@ use labrt::time::{self, Duration};
 use labrt::{channel, thread};
 use tester::unstable::Shared;
 
+use super::TASK_TIMEOUT;
 use crate::Job;
 use crate::connection::{Call, CoordinatorLink};
 use crate::process::is_under_test;
@@ -19,13 +20,16 @@ const DUPLICATE_WINDOW: Duration = Duration::from_millis(200);
 /// The largest number of stalls in a row. With more, the job would miss its time limit.
 const MAX_STALLS: usize = 8;
 
+/// A long stall is tried at this many repeated visits of one call site.
+const MAX_REPEATS: u8 = 5;
+
 /// A preemption point in the coordinator.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct StallTime {
     site: &'static Location<'static>,
     is_unlock: bool,
-    /// Whether the thread has been here since it last blocked. One helper may take all locks.
-    is_repeated: bool,
+    /// How often the thread has been here since it last blocked. One helper may take all locks.
+    repeats: u8,
 }
 
 pub(crate) struct StallInjector {
@@ -33,6 +37,8 @@ pub(crate) struct StallInjector {
     duration: Duration,
     /// Whether each task report briefly enables stalls.
     armed_by_reports: bool,
+    /// All visits of a call site with at least this many repeats are the same point.
+    max_repeats: u8,
     state: Shared<State>,
 }
 
@@ -40,8 +46,8 @@ pub(crate) struct StallInjector {
 struct State {
     /// The points that a stall could have hit, in the order of the run.
     reached_points: Vec<StallTime>,
-    /// The points that each thread has visited since it last blocked.
-    visited_points: BTreeMap<u32, BTreeSet<StallTime>>,
+    /// How often each thread has visited each call site since it last blocked.
+    visits: BTreeMap<u32, BTreeMap<StallTime, u8>>,
     /// Stalls are allowed before this time, and up to this total.
     allowed_until: Duration,
     max_count: usize,
@@ -57,7 +63,10 @@ impl StallInjector {
         duration: Duration,
         armed_by_reports: bool,
     ) -> Arc<Self> {
-        Arc::new(StallInjector { target, duration, armed_by_reports, state: Shared::default() })
+        // After a short stall, the thread is in time to stall at its next visit too.
+        let max_repeats = if duration < TASK_TIMEOUT { 1 } else { MAX_REPEATS };
+        let state = Shared::default();
+        Arc::new(StallInjector { target, duration, armed_by_reports, max_repeats, state })
     }
 
     pub(super) fn count(&self) -> usize {
@@ -86,7 +95,7 @@ impl StallInjector {
         stall::set_after_unlocks(true);
         stall::set(Some(Arc::new(move |stop| {
             if stop.server.is_none()
-                || !stalls.state.with(|state| state.should_stall(stop, stalls.target))
+                || !stalls.state.with(|state| state.should_stall(stop, &stalls))
             {
                 return Duration::ZERO;
             }
@@ -124,24 +133,25 @@ impl StallInjector {
 }
 
 impl State {
-    fn should_stall(&mut self, stop: &StallPoint, target: Option<StallTime>) -> bool {
+    fn should_stall(&mut self, stop: &StallPoint, stalls: &StallInjector) -> bool {
         if time::peek() >= self.allowed_until || self.count == self.max_count {
             return false;
         }
-        let visited_points = self.visited_points.entry(stop.thread).or_default();
+        let visits = self.visits.entry(stop.thread).or_default();
         if stop.has_waited {
-            visited_points.clear();
+            visits.clear();
         }
         if !is_under_test(stop.site.file()) {
             return false;
         }
-        let mut point =
-            StallTime { site: stop.site, is_unlock: stop.is_unlock, is_repeated: false };
-        point.is_repeated = !visited_points.insert(point);
+        let mut point = StallTime { site: stop.site, is_unlock: stop.is_unlock, repeats: 0 };
+        let count = visits.entry(point).or_default();
+        point.repeats = *count;
+        *count = stalls.max_repeats.min(*count + 1);
         if !self.reached_points.contains(&point) {
             self.reached_points.push(point);
         }
-        self.count += usize::from(target == Some(point));
-        target == Some(point)
+        self.count += usize::from(stalls.target == Some(point));
+        stalls.target == Some(point)
     }
 }
