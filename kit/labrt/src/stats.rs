@@ -18,6 +18,8 @@ pub struct Stats {
     pub decisions: u64,
     /// The number of operations of all threads.
     pub operations: u64,
+    /// The number of bytes that were saved or sent, as counted by [`work`](crate::work).
+    pub work_bytes: u64,
     /// The number of threads that were started.
     pub spawns: u64,
     /// The largest number of threads alive at the same time.

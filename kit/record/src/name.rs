@@ -14,6 +14,9 @@
 /// The last word in the names of the torture tests.
 pub const TORTURE: &str = "X";
 
+/// In a workspace, the last word in the names of MIT's tests from other years.
+pub const OTHER: &str = "OTHER";
+
 /// The name suffix for the simulated version of a test that uses real processes.
 #[doc(alias = "simulated version")]
 pub const TWIN: &str = "twin";

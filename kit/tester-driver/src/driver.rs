@@ -13,6 +13,7 @@ mod fault_trials;
 mod filter_hint;
 #[cfg(test)]
 mod findings_tests;
+mod further_seeds;
 mod late_replays;
 mod leftovers;
 mod own_tests;
@@ -24,6 +25,7 @@ pub(crate) mod scenario_queue;
 pub(crate) mod single_run;
 mod step_consumers;
 mod suite;
+mod torture_hint;
 mod watchdog;
 
 use std::sync::Arc;
@@ -97,16 +99,22 @@ pub(crate) fn run_test(test: &Test, options: &RunOptions, alone: bool) {
         // Do not use `panic!`, which would print the message of the failure report again.
         std::panic::resume_unwind(Box::new(format!("{}: {}", test.name.title, failure.message)));
     }
+    torture_hint::add_pass(test);
 }
 
-/// Runs one seed, below its title as in MIT's tests.
+/// Runs one seed, and perhaps [further ones](further_seeds), below its title as in MIT's tests.
 fn run_single(test: &Test, options: &RunOptions) -> Option<Failure> {
+    process_seed(test, options, &title_lines(test, options)).failure().cloned()
+}
+
+/// Returns the lines of a run, which begin with the test's title.
+fn title_lines(test: &Test, options: &RunOptions) -> Arc<TestLines> {
     let immediately = options.config.clock == Clock::Real || logging::is_streaming(options);
     let when =
         if immediately && test.is_serial { FlushMode::Immediately } else { FlushMode::AtEnd };
     let lines = Arc::new(TestLines::new(when));
     lines.add(&format!("{} ...", test.name.title));
-    process_seed(test, options, &lines).failure().cloned()
+    lines
 }
 
 /// Runs many seeds, up to the first failure, and prints a summary instead of each `Passed` line.
@@ -129,7 +137,7 @@ fn run_batch(test: &Test, options: &RunOptions) -> Option<Failure> {
 
 /// Takes one seed through all five stages:
 ///
-/// 1. Run the test.
+/// 1. Run the test. If a course test passes, a [further seed](further_seeds) may fail in its place.
 /// 2. Decide when the report of a failure is printed, if at all.
 /// 3. Replay the run to collect the steps for that report, now or [later](late_replays).
 /// 4. Print the outcome, and store it.
@@ -137,7 +145,7 @@ fn run_batch(test: &Test, options: &RunOptions) -> Option<Failure> {
 ///
 /// Two cases skip stages: see [`run_for_parent`] and [`stuck_reporter`].
 fn process_seed(test: &Test, options: &RunOptions, lines: &Arc<TestLines>) -> Outcome {
-    let mut outcome = run_seed(test, options, lines);
+    let mut outcome = further_seeds::run(test, run_seed(test, options, lines), lines);
     let _reporting = early_stop::delay_stop();
     let delivery = choose_delivery(test, &outcome);
     match delivery {
@@ -258,6 +266,10 @@ fn report_outcome(test: &Test, lines: &TestLines, outcome: &Outcome, delivery: &
         crate::report::past_runs::add(outcome, lacks_replay);
     }
     early_stop::add_result(outcome);
+    count_warnings(outcome);
+}
+
+fn count_warnings(outcome: &Outcome) {
     if let Some(text) = suite::with(|suite| suite.warnings.count_broken_rule(outcome)) {
         early_exit::set_warning(text, outcome.run().options.runs);
     }

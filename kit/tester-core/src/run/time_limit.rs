@@ -70,6 +70,7 @@ pub struct TestProgress {
     /// The limit, and the calls that it depends on.
     pub time_limit: Arc<Shared<TimeLimit>>,
     ops: Arc<AtomicU64>,
+    unseen_work: Arc<Shared<Duration>>,
     last_history_time: Arc<Shared<i64>>,
 }
 
@@ -85,6 +86,17 @@ impl TestProgress {
         if self.ops.fetch_max(ops, Ordering::Relaxed) < ops {
             self.note_progress();
         }
+    }
+
+    /// Adds the usual CPU time of work that the simulator cannot count, such as sorting large
+    /// files. This has no effect on the run, but limits the further seeds of a course test.
+    pub fn add_unseen_work(&self, time: Duration) {
+        self.unseen_work.with(|sum| *sum += time);
+    }
+
+    /// The sum of the times given to [`add_unseen_work`](Self::add_unseen_work).
+    pub fn unseen_work(&self) -> Duration {
+        self.unseen_work.get()
     }
 
     /// The number of finished operations.

@@ -203,6 +203,7 @@ impl Collector {
             counts: Counts {
                 totals: context.state().totals(),
                 ops: context.progress().ops(),
+                unseen_work: context.progress().unseen_work(),
                 faults: context.state().incidents().with(|all| count_faults(all)),
                 inconclusive_checks,
                 coverage: context.state().coverage().get(),

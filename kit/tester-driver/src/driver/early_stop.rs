@@ -57,17 +57,17 @@ pub(super) fn is_enabled() -> bool {
         && !invocation().is_uncaptured
         && invocation().has_only(&HARMLESS_OPTIONS)
         && has_default_runs(RunOptions::from_env())
+        && !RunOptions::finishes_all_tests()
         && invocation().runs_multiple_tests()
 }
 
 /// Returns whether no variable asks for more runs, longer runs or more details.
-fn has_default_runs(options: &RunOptions) -> bool {
+pub(super) fn has_default_runs(options: &RunOptions) -> bool {
     options.runs == 1
         && options.config.clock == Clock::Virtual
         && options.config.limit == Config::default().limit
         && RunOptions::edits().text.is_empty()
         && RunOptions::trial_budget().is_none()
-        && !RunOptions::finishes_all_tests()
         && !failure_report::needs_full_report(options)
 }
 

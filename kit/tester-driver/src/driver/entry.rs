@@ -22,6 +22,7 @@ use tester_core::run::options::RunOptions;
 ///
 /// If the test failed. Before the panic, this function writes the failure
 /// report.
+#[track_caller]
 pub fn test(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     let options = RunOptions::from_env();
     run(title, body, options, must_run_serially(options), TestKind::Plain);
@@ -34,6 +35,7 @@ pub fn test(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
 /// # Panics
 ///
 /// As for [`test()`].
+#[track_caller]
 pub fn test_alone(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     run(title, body, RunOptions::from_env(), true, TestKind::Plain);
 }
@@ -45,6 +47,7 @@ pub fn test_alone(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) 
 /// # Panics
 ///
 /// As for [`test()`].
+#[track_caller]
 pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     run(title, body, &real_time_options(), true, TestKind::OwnProcesses);
 }
@@ -55,6 +58,7 @@ pub fn test_in_real_time(title: &str, body: impl Fn(&Context) + Send + Sync + 's
 /// # Panics
 ///
 /// As for [`test()`].
+#[track_caller]
 pub fn test_mostly_waiting(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     let environment = RunOptions::from_env();
     // The output of two tests must not interleave, in a bundle or on the screen.
@@ -82,6 +86,7 @@ fn real_time_options() -> RunOptions {
 /// # Panics
 ///
 /// As for [`test()`].
+#[track_caller]
 pub fn test_in_virtual_time(title: &str, body: impl Fn(&Context) + Send + Sync + 'static) {
     let environment = RunOptions::from_env();
     let mut options = environment.clone();
@@ -91,6 +96,7 @@ pub fn test_in_virtual_time(title: &str, body: impl Fn(&Context) + Send + Sync +
     run(title, body, &options, must_run_serially(environment), TestKind::Plain);
 }
 
+#[track_caller]
 fn run<F: Fn(&Context) + Send + Sync + 'static>(
     title: &str,
     body: F,

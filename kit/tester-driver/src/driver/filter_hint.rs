@@ -17,6 +17,7 @@ use record::scenario::{EXTENSION, OWN_FOLDER, PLAYER};
 
 use crate::program::early_exit;
 use crate::program::invocation::{Invocation, invocation, list_tests};
+use crate::report::parts::is_part_tag;
 
 /// The threshold, from 0 to 1, for suggesting a name.
 const MIN_SIMILARITY: f64 = 0.6;
@@ -43,7 +44,8 @@ fn before_main() {
 /// libtest reads its arguments from the OS, so changing them requires a new process.
 fn restart_if_rewritten() {
     let Some(binary) = binary_name() else { return };
-    let added = rewrite_args::added_options(invocation());
+    let mut added = rewrite_args::added_options(invocation());
+    added.extend(rewrite_args::added_filters(invocation()));
     if added.is_empty() {
         return;
     }
@@ -154,11 +156,6 @@ fn tests_of_other_binaries(folder: &Path, package: &str, tests: &[String]) -> BT
 /// Returns the tag at the end of a test's name, such as `2A`.
 fn part_tag(test: &str) -> Option<&str> {
     record::name::tag(test).filter(|tag| is_part_tag(tag))
-}
-
-/// Whether a word looks like a part of a lab, such as `2A` or `MR`.
-fn is_part_tag(word: &str) -> bool {
-    word.len() <= 2 && word.chars().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
 }
 
 /// Translates a regular expression into the plain filters that select the same tests.

@@ -53,6 +53,7 @@ thread_local! {
 
 /// Runs a test as [`test_in_virtual_time`](crate::test_in_virtual_time) does. Its body may call
 /// [`enter`].
+#[track_caller]
 pub fn test<F: Fn(&Context) + Send + Sync + 'static>(title: &str, body: F) {
     let environment = RunOptions::from_env();
     let mut options = environment.clone();
@@ -126,15 +127,13 @@ pub fn warn_of_twin(path: &str) {
     suite::with(|suite| suite.mark_started(&caller));
     let name = TestName { path: path.to_owned(), ..caller };
     past_runs::hash_sources();
-    let mut passed = Vec::new();
+    let mut outcomes = Vec::new();
     for run in 0..SIMULATED_SEEDS {
         options.config.seed = environment.config.seed.wrapping_add(run);
-        let outcome = child_run::run_simulated(&name, &options, RUN_TIMEOUT);
+        outcomes.push(child_run::run_simulated(&name, &options, RUN_TIMEOUT));
+        let outcome = outcomes.last().expect("it was just added");
         let _reporting = early_stop::delay_stop();
-        let Some(failed) = outcome.failed() else {
-            passed.push(outcome);
-            continue;
-        };
+        let Some(failed) = outcome.failed() else { continue };
         let has_no_result =
             failed.finding.kind == FailureKind::Crashed && failed.explanation.summary.is_none();
         if has_no_result {
@@ -143,14 +142,14 @@ pub fn warn_of_twin(path: &str) {
                 failed.failure.message
             ));
         } else if failed.finding.kind != FailureKind::Todo {
-            past_runs::add_batch(&passed, &outcome);
+            past_runs::add_batch(&outcomes);
             FAILED_TWIN.set(Some(Arc::new(failed.clone())));
             // With the suite's own seed, the twin will fail again when its turn comes.
             let is_selected =
                 || suite::with(|it| it.selected().iter().any(|test| test.path == path));
             if run == 0 && early_stop::is_enabled() && is_selected() {
                 print_failure("", failed, &suite::with(|suite| suite.failures.add(failed, true)));
-                return early_stop::add_result(&outcome);
+                return early_stop::add_result(outcome);
             }
             if !suite::with(|suite| suite.failures.is_new_warning(failed)) {
                 return;

@@ -1,5 +1,6 @@
 //! Runs a test once.
 
+use std::panic::Location;
 use std::sync::Arc;
 
 use labrt::time::Duration;
@@ -23,9 +24,12 @@ use tester_core::{Trial, processes};
 #[derive(Clone)]
 pub(crate) struct Test {
     pub(crate) name: TestName,
+    /// The source file that has called the tester.
+    pub(crate) file: &'static str,
     pub(crate) body: Arc<dyn Fn(&Context) + Send + Sync>,
     pub(crate) kind: TestKind,
     pub(crate) is_serial: bool,
+    pub(crate) has_further_seeds: bool,
     pub(crate) progress: Progress,
     /// This run's part in systematic fault injection.
     pub(crate) trial: Trial,
@@ -47,14 +51,23 @@ pub(crate) enum TestKind {
 }
 
 impl Test {
+    #[track_caller]
     pub(crate) fn new(
         name: TestName,
         kind: TestKind,
         body: Arc<dyn Fn(&Context) + Send + Sync>,
     ) -> Self {
-        let progress = Progress::default();
-        let twin = programs::FAILED_TWIN.take();
-        Test { name, body, kind, is_serial: false, progress, trial: Trial::baseline(), twin }
+        Test {
+            name,
+            file: Location::caller().file(),
+            body,
+            kind,
+            is_serial: false,
+            has_further_seeds: false,
+            progress: Progress::default(),
+            trial: Trial::baseline(),
+            twin: programs::FAILED_TWIN.take(),
+        }
     }
 
     pub(super) fn with_trial(&self, trial: Trial) -> Self {
@@ -95,7 +108,9 @@ impl Test {
     pub(super) fn needs_subprocess(&self) -> bool {
         self.uses_real_files()
             && !child_run::is_child()
-            && (RunOptions::from_env().runs > 1 || invocation().runs_multiple_tests())
+            && (self.has_further_seeds
+                || RunOptions::from_env().runs > 1
+                || invocation().runs_multiple_tests())
     }
 
     /// Ends the test after a rebuild, if it starts binaries by their paths. Only Linux can start

@@ -22,6 +22,10 @@ pub(super) struct Suite {
     last_started: String,
     /// The course tests that have passed, if the suite may stop early.
     pub(super) course_passes: Vec<TestName>,
+    /// The course tests that have passed, if the output may end with a torture hint.
+    pub(super) passed_paths: BTreeSet<String>,
+    /// The number of runs of the course tests that may have further seeds.
+    pub(super) course_runs: usize,
     /// The earliest part in which a course test or its twin has failed.
     pub(super) failed_part: Option<char>,
     /// Whether the timer of the early stop runs.

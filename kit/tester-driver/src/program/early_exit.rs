@@ -27,6 +27,8 @@ struct State {
     reports: FinalReports,
     /// The escaped lines that repeat a broken rule, and the number of seeds that each test runs.
     warning: (String, u64),
+    /// The line with the number of runs, and the line about the torture tests.
+    last_lines: [String; 2],
 }
 
 /// The escaped text that follows libtest's result.
@@ -53,7 +55,15 @@ pub(crate) fn set_warning(text: String, seeds: u64) {
     state().with(|state| state.warning = (text, seeds));
 }
 
-/// Prints the final reports, once. If no test has failed, prints the warning.
+pub(crate) fn set_run_count(line: String) {
+    state().with(|state| state.last_lines[0] = line);
+}
+
+pub(crate) fn set_torture_hint(line: String) {
+    state().with(|state| state.last_lines[1] = line);
+}
+
+/// Prints the final reports, once. If no test has failed, prints the warning and the last lines.
 pub(crate) fn print_final_output() {
     let (has_several, reports, (warning, seeds)) =
         state().with(|it| (it.started_tests > 1, take(&mut it.reports), take(&mut it.warning)));
@@ -61,6 +71,10 @@ pub(crate) fn print_final_output() {
     // After a single run, its own warning is still on the screen.
     if reports.summary.is_empty() && (has_several || seeds > 1) {
         print_unless_empty(&warning);
+    }
+    let last_lines = state().with(|it| take(&mut it.last_lines));
+    if reports.summary.is_empty() {
+        print_unless_empty(&last_lines.concat());
     }
 }
 

@@ -146,6 +146,10 @@ impl Failures {
         self.final_reports(&lints.max_by_key(Vec::len).unwrap_or_default())
     }
 
+    pub(crate) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+
     /// Returns whether the test with this path has failed.
     pub(crate) fn has(&self, path: &str) -> bool {
         self.groups.iter().flat_map(|group| &group.tests).any(|test| test.path == path)

@@ -74,6 +74,7 @@ pub(crate) struct Counts {
     pub(crate) totals: Option<Totals>,
     /// The number of operations or agreements.
     pub(crate) ops: u64,
+    pub(crate) unseen_work: Duration,
     /// The number of crashes, cuts and other faults of servers.
     pub(crate) faults: u64,
     pub(crate) inconclusive_checks: u64,

@@ -1,4 +1,4 @@
-//! Looks up the last part of its lab that a test needs.
+//! Looks up in `course.toml` whether a test belongs to the course, and which parts it needs.
 //!
 //! A part is known by its letter. The years number a lab differently, but keep its letters.
 
@@ -16,7 +16,84 @@ const WHOLE_LAB: char = 'Z';
 /// The paths of the course's table in the repository and in a student's workspace.
 const COURSE_FILES: [&str; 2] = ["course/course.toml", "kit/course.toml"];
 
+/// The only test binary that we provide beside the one with a lab's name.
+pub(crate) const MEMORY_BINARY: &str = "memory";
+
 static COURSE: Once<Option<DeValue<'static>>> = Once::new();
+
+/// Returns whether a test in this source file is a course test or a twin that comes with its lab.
+/// The name alone does not show that, because a user's own test may have the same one.
+pub(crate) fn is_in_course(test: &TestName, file: &str) -> bool {
+    let Some((package, binary)) = package_and_binary(file) else { return false };
+    if !(test.is_course_test() || test.is_twin())
+        || test.is_student_test()
+        || ![package, MEMORY_BINARY].contains(&binary)
+    {
+        return false;
+    }
+    // The last word of a name differs between the years.
+    let is_same = |listed: &str| {
+        name::last_word(&test.path) == name::OTHER
+            || name::twin_of(listed) == name::twin_of(&test.path)
+            || name::twin_of(listed) == test.short_name()
+    };
+    let lists = labs_named(package).flat_map(|lab| entries(lab, "lists"));
+    lists.flat_map(|(_, list)| strings(list)).any(is_same)
+}
+
+/// Returns these two folders of a path such as `kvsrv/tests/memory/many.rs`.
+pub(crate) fn package_and_binary(file: &str) -> Option<(&str, &str)> {
+    let names = Vec::from_iter(file.split(['/', '\\']));
+    let [.., package, "tests", binary, _] = names[..] else { return None };
+    Some((package, binary))
+}
+
+/// Whether a word looks like a part of a lab, such as `2A` or `MR`.
+pub(crate) fn is_part_tag(word: &str) -> bool {
+    word.len() <= 2 && word.chars().all(|c| c.is_ascii_digit() || c.is_ascii_uppercase())
+}
+
+/// Returns the letter of the part in a filter such as `X_2B`.
+pub(crate) fn torture_letter(filter: &str) -> Option<char> {
+    let (first, tag) = filter.split_once('_')?;
+    if first == name::TORTURE && is_part_tag(tag) { letter(tag) } else { None }
+}
+
+/// Returns the paths that a filter such as `X_2B` selects: the torture tests that need no later part.
+pub(crate) fn torture_tests(filter: &str, paths: &[String]) -> Vec<String> {
+    let mut tests = paths.to_vec();
+    tests.retain(|path| name::tag(path) == Some(name::TORTURE));
+    tests.retain(|path| Some(needed_part(&TestName::of("", path))) <= torture_letter(filter));
+    tests
+}
+
+/// Returns the torture tests that need one of a lab's optional challenges.
+pub(crate) fn optional_tests(package: &str) -> Vec<&'static str> {
+    let lists = labs_named(package).filter_map(|lab| lab.get("optional"));
+    lists.flat_map(|list| strings(list.get_ref())).collect()
+}
+
+/// Returns the labs whose package has this name in some year.
+fn labs_named(package: &str) -> impl Iterator<Item = &'static DeValue<'static>> {
+    let labs = COURSE.get_or_init(read_course).iter().flat_map(|course| entries(course, "labs"));
+    labs.filter_map(move |(name, lab)| {
+        let mut words = entries(lab, "words").filter_map(|(_, words)| words.get(name));
+        (name == package || words.any(|it| it.get_ref().as_str() == Some(package))).then_some(lab)
+    })
+}
+
+/// Returns the keys and values of the table `key`.
+fn entries<'a>(
+    value: &'a DeValue<'a>,
+    key: &str,
+) -> impl Iterator<Item = (&'a str, &'a DeValue<'a>)> + use<'a> {
+    let table = value.get(key).and_then(|it| it.get_ref().as_table());
+    table.into_iter().flatten().map(|(key, value)| (&**key.get_ref(), value.get_ref()))
+}
+
+fn strings<'a>(list: &'a DeValue<'a>) -> impl Iterator<Item = &'a str> {
+    list.as_array().into_iter().flatten().filter_map(|item| item.get_ref().as_str())
+}
 
 /// Returns the letter of the last part that a test needs. If that is not known, the test counts as
 /// one that needs the whole lab.
@@ -49,13 +126,12 @@ fn letter(tag: &str) -> Option<char> {
 /// Returns the part under which `course.toml` lists a torture test, or else the lab's last part.
 fn find_part(course: &DeValue<'_>, lab: &str, test: &str) -> Option<char> {
     let lab = course.get("labs")?.get_ref().get(lab)?.get_ref();
-    let table = |key| lab.get(key).and_then(|it| it.get_ref().as_table()).into_iter().flatten();
-    for (part, tests) in table("torture") {
-        if tests.get_ref().as_array()?.iter().any(|it| it.get_ref().as_str() == Some(test)) {
-            return letter(part.get_ref());
+    for (part, tests) in entries(lab, "torture") {
+        if strings(tests).any(|listed| listed == test) {
+            return letter(part);
         }
     }
-    table("lists").filter_map(|(list, _)| letter(list.get_ref())).max()
+    entries(lab, "lists").filter_map(|(list, _)| letter(list)).max()
 }
 
 #[cfg(test)]
@@ -69,5 +145,23 @@ mod tests {
         assert_eq!(find_part(&course, "raft", "late_snapshot_X"), Some('D'));
         assert_eq!(find_part(&course, "shardkv1", "small_crashes_X"), Some('B'));
         assert_eq!(find_part(&course, "my-own-system", "walk_X"), None);
+    }
+
+    #[test]
+    fn a_course_test_has_a_listed_name_and_a_provided_file() {
+        for (file, path, expected) in [
+            ("raft/tests/raft/election.rs", "election::re_election_3A", true),
+            (r"kvsrv\tests\memory\values.rs", "values::mem_get_2", true),
+            ("shardmaster/tests/shardmaster/basic.rs", "basic::basic_4A", true),
+            ("mapreduce/tests/mapreduce/twins.rs", "twins::simulated_wc_twin", true),
+            ("raft/tests/raft/election.rs", "election::my_election_3A", false),
+            ("raft/tests/raft/scenarios.rs", "scenarios::figure_8_X", false),
+            ("raft/tests/raft/mine.rs", "mine::re_election_3A", false),
+            ("raft/tests/copy/election.rs", "election::re_election_3A", false),
+            ("raft/src/election.rs", "election::re_election_3A", false),
+            ("mydb/tests/mydb/election.rs", "election::re_election_3A", false),
+        ] {
+            assert_eq!(is_in_course(&TestName::of("", path), file), expected, "{path} in {file}");
+        }
     }
 }

@@ -130,17 +130,18 @@ fn stored_failure(failed: &FailedRun, is_duplicate: bool) -> batch::Failure {
     )
 }
 
-/// Stores these runs of a twin as a batch of their own, since the twin may also be running as a test.
-pub(crate) fn add_batch(passed: &[Outcome], failed: &Outcome) {
+/// Stores runs of one test as a batch of their own. Only the last one may have failed.
+pub(crate) fn add_batch(outcomes: &[Outcome]) {
     if is_tracked(RunOptions::from_env())
+        && let Some(last) = outcomes.last()
         && let Some(Ok(())) = TIMESTAMPS.as_ref().map(built::Timestamps::check)
         && let Some(build) = &*BUILD
     {
         let mut sum = BatchTotals::default();
-        for outcome in passed.iter().chain([failed]) {
+        for outcome in outcomes {
             sum.add_run(outcome);
         }
-        let _ = build.write(failed, false, &sum, None);
+        let _ = build.write(last, false, &sum, None);
     }
 }
 

@@ -25,6 +25,10 @@ impl Warnings {
         self.shown_subjects.insert(subject.to_owned())
     }
 
+    pub(crate) fn has_shown(&self, subject: &str) -> bool {
+        self.shown_subjects.contains(subject)
+    }
+
     /// Warns about atomics that bypass the simulator, before the first run of the process. dstest
     /// and the grader, which set `LAB_REPORT`, start too many processes to read the sources in each.
     pub(crate) fn warn_of_core_atomics(&mut self, options: &RunOptions) {
@@ -42,6 +46,11 @@ impl Warnings {
 
     /// Formats the warnings that have not been shown yet.
     pub(crate) fn format_new(&mut self, outcome: &Outcome) -> String {
+        self.format(outcome, outcome.run().options.runs > 1)
+    }
+
+    /// Like [`Self::format_new`]. With `has_commands`, each ends with the command for its seed.
+    pub(crate) fn format(&mut self, outcome: &Outcome, has_commands: bool) -> String {
         // The report of a failure begins with its broken rule.
         let in_report = outcome.failed().and(outcome.breach()).map(Warning::subject_of);
         let mut text = Layout::plain();
@@ -52,7 +61,7 @@ impl Warnings {
             let (first, rest) = warning.text.split_once('\n').unwrap_or((&warning.text, ""));
             text.line(Style::Plain, &format!("warning: {first}"));
             text.push_indented(Style::Plain, rest);
-            if outcome.run().options.runs > 1 {
+            if has_commands {
                 text.command(&outcome.replay_command());
             }
         }

@@ -15,6 +15,8 @@ mod event_loops;
 mod failure_grouping;
 mod faults;
 mod filters;
+#[cfg(unix)]
+mod further_seeds;
 mod kv;
 mod lints;
 mod logging;

@@ -5,7 +5,7 @@ use std::fs;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use mapreduce_library::{JobSpec, KeyValue, MapFunction, Master, ReduceFunction};
-use tester::{ensure_eq, fail};
+use tester::{Context, ensure_eq, fail, ms};
 
 /// Map and Reduce.
 type Application = (MapFunction, ReduceFunction);
@@ -61,7 +61,7 @@ fn file(text: usize) -> String {
 
 /// Generates random texts, and checks the application's output. `expected` computes a word's result
 /// from its number of occurrences in each text.
-fn check_application(app: Option<Application>, expected: fn(&[usize]) -> String) {
+fn check_application(ctx: &Context, app: Option<Application>, expected: fn(&[usize]) -> String) {
     let Some(app) = app else {
         fail!(
             WrongResult,
@@ -69,6 +69,7 @@ fn check_application(app: Option<Application>, expected: fn(&[usize]) -> String)
              wc and ii if they are missing, from the skeleton in a new workspace"
         )
     };
+    ctx.progress().add_unseen_work(ms(100));
     let mut rng = labrt::rng();
     let mut times = BTreeMap::<String, [usize; TEXTS]>::new();
     let mut texts = Texts::new();
@@ -133,15 +134,15 @@ fn check_order() {
 
 #[test]
 fn word_count_1B() {
-    tester::test("Test (1B): word count", |_| {
-        check_application(applications()[0], |times| times.iter().sum::<usize>().to_string());
+    tester::test("Test (1B): word count", |ctx| {
+        check_application(ctx, applications()[0], |times| times.iter().sum::<usize>().to_string());
     });
 }
 
 #[test]
 fn inverted_index_1E() {
-    tester::test("Test (1E): inverted index", |_| {
-        check_application(applications()[1], |times| {
+    tester::test("Test (1E): inverted index", |ctx| {
+        check_application(ctx, applications()[1], |times| {
             let files = Vec::from_iter((0..TEXTS).filter(|&text| times[text] > 0).map(file));
             format!("{} {}", files.len(), files.join(","))
         });

@@ -70,6 +70,7 @@ impl Harness {
             files: names,
             n_reduce,
         };
+        ctx.progress().add_unseen_work(Duration::from_micros(4 * count as u64));
         ctx.set_columns(Columns::None);
         let owner = TestNetwork::new(ctx, Net::Reliable);
         let network = owner.network().clone();

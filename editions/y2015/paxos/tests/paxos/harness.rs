@@ -184,7 +184,12 @@ impl Group {
         let logs = logs.unwrap_or_default();
         let rules = rules::all()
             .explain(move |memory, step, servers| rules::find_cause(memory, step, servers, &logs));
-        group.cluster.check_rules(rules, |peer| peer.view());
+        let progress = ctx.progress().clone();
+        group.cluster.check_rules(rules, move |peer| {
+            let views = peer.view()?;
+            progress.add_unseen_work(Duration::from_micros(views.len() as u64));
+            Some(views)
+        });
         ctx.report().suggest_search();
         group
     }

@@ -20,6 +20,13 @@ pub(super) struct Throttle {
     /// The time at which all work so far would be complete at the rate limit.
     drained_at: u64,
     is_enabled: bool,
+    total_bytes: u64,
+}
+
+impl Scheduler {
+    pub(crate) fn work_bytes(&self) -> u64 {
+        self.throttle.total_bytes
+    }
 }
 
 impl Sim {
@@ -27,6 +34,7 @@ impl Sim {
     pub(crate) fn charge_work(&self, bytes: u64) {
         let Scheduler { now, throttle, phase, .. } = &mut *self.scheduler.borrow_mut();
         if *phase == Phase::Running {
+            throttle.total_bytes += bytes;
             *now += bytes / BYTES_PER_OPERATION * OPERATION_NANOS;
             // Cap the backlog at the maximum delay, so that delays end when the work ends.
             let drained_at = throttle.drained_at.max(*now) + bytes * NANOS_PER_BYTE;

@@ -1,14 +1,21 @@
 //! Rewrites libtest's arguments to run requested tests of other course years, which a workspace
-//! marks `#[ignore]`.
+//! marks `#[ignore]`, and the torture tests of a part.
 
-use record::name::last_word;
+use record::name::{OTHER, TORTURE, last_word};
 
-use super::is_part_tag;
 use crate::program::invocation::{Invocation, list_tests};
+use crate::report::parts::{self, is_part_tag};
 use tester_core::run::options::workspace_file;
 
-/// The name suffix of a test that the workspace's course year did not have.
-const OTHER_YEAR_TAG: &str = "OTHER";
+/// Returns the paths of the tests that filters such as `X_2B` stand for, unless they are filters too.
+pub(super) fn added_filters(invocation: &Invocation) -> Vec<String> {
+    let mut added = Vec::new();
+    for filter in invocation.filters.iter().filter(|it| parts::torture_letter(it).is_some()) {
+        added.extend(parts::torture_tests(filter, &list_tests(&[""]).unwrap_or_default()));
+    }
+    added.retain(|path| !invocation.filters.contains(path));
+    added
+}
 
 /// Returns the options that run the tests of each filter that selects only tests of other years.
 pub(super) fn added_options(invocation: &Invocation) -> Vec<String> {
@@ -17,10 +24,10 @@ pub(super) fn added_options(invocation: &Invocation) -> Vec<String> {
     }
     let is_exact = invocation.has_any(&["--exact"]);
     let mut requested = Vec::new();
-    for filter in &invocation.filters {
+    for filter in invocation.filters.iter().filter(|it| last_word(it) != TORTURE) {
         // Listing tests spawns a process, which is too slow for dstest's thousands of runs.
         let may_ask = if is_exact { is_other_year(filter) } else { !is_part_tag(filter) };
-        if filter.ends_with(OTHER_YEAR_TAG) || may_ask && workspace_file().is_some() {
+        if filter.ends_with(OTHER) || may_ask && workspace_file().is_some() {
             let selected = list_tests(&[filter]).unwrap_or_default();
             if selected.iter().all(|test| is_other_year(test)) {
                 requested.extend(selected);
@@ -42,5 +49,5 @@ pub(super) fn added_options(invocation: &Invocation) -> Vec<String> {
 
 fn is_other_year(test: &str) -> bool {
     let word = last_word(test);
-    word == OTHER_YEAR_TAG || word.parse().is_ok_and(|year: u16| (2013..10_000).contains(&year))
+    word == OTHER || word.parse().is_ok_and(|year: u16| (2013..10_000).contains(&year))
 }

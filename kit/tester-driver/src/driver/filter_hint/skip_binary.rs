@@ -5,18 +5,16 @@
 
 use super::{binary_name, is_binary_named, lab_tests, part_tag};
 use crate::program::invocation::invocation;
+use crate::report::parts::MEMORY_BINARY;
 use tester_core::run::options::workspace_file;
 
 /// The options with which a caller expects libtest's own output.
 const OUTPUT_OPTIONS: [&str; 4] = ["--format", "--help", "--list", "-h"];
 
-/// The only extra test binary that we provide. A student's own binary may not use libtest, and
-/// `--list` would then run its `main`.
-const MEMORY_TEST_BINARY: &str = "memory";
-
 pub(super) fn exit_if_no_match() {
     let package = invocation().package.as_deref().unwrap_or_default();
-    let is_memory = binary_name().is_some_and(|name| name == MEMORY_TEST_BINARY);
+    // A student's own binary may not use libtest, and `--list` would then run its `main`.
+    let is_memory = binary_name().is_some_and(|name| name == MEMORY_BINARY);
     // Listing tests spawns a process, which is too slow for dstest's thousands of runs.
     let is_manual = workspace_file().is_some() && std::env::var_os("LAB_REPORT").is_none();
     let is_plain_run = !invocation().has_any(&OUTPUT_OPTIONS);

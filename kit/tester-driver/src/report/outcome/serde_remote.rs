@@ -23,6 +23,7 @@ pub(super) struct Stats {
     events: u64,
     decisions: u64,
     operations: u64,
+    work_bytes: u64,
     spawns: u64,
     peak_threads: usize,
     leaked: usize,
