@@ -270,6 +270,13 @@ def script_of_a_release(page, root):
             page.choose("Undo")
             assert page.texts("#script li") == stored["replaced"]
 
+        # A script of a different lab does not block the one before it.
+        stored["lines"] = ["servers 3", "propose S0 0 x"]
+        page.run(f"sessionStorage.setItem('lab play', JSON.stringify({{ '/of-paxos': {json.dumps(stored)} }}))")
+        page.visit(url)
+        page.choose("Undo", "Undo")
+        assert page.texts("#script li") == stored["replaced"]
+
 
 def reload_without_a_build(page, root):
     with serve(page, root, "raft") as url:

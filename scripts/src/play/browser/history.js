@@ -3,7 +3,7 @@
 
 import { isFile, state } from "./state.js";
 
-/** @typedef {{lines: string[], stepIndex: number, scenario: string | null}} Version */
+/** @typedef {{lines: string[], stepIndex: number, scenario: string | null, isAdopted?: boolean}} Version */
 
 const STORAGE_KEY = "lab play";
 
@@ -36,7 +36,7 @@ export function recordChange() {
 }
 
 /**
- * Goes to the nearest version. If `play` fails, the history stays as it is.
+ * Goes to the nearest version. If `play` fails, the history keeps that version.
  * @param {"undo" | "redo"} direction @param {(version: Version) => Promise<void>} play
  */
 export async function travel(direction, play) {
@@ -44,7 +44,13 @@ export async function travel(direction, play) {
   if (!target) throw new Error(`There is nothing to ${direction}.`);
   const current = currentVersion();
   checkpoint = null;
-  await play(target);
+  try {
+    await play(target);
+  } catch (error) {
+    // A script of a different lab never plays, and must not block the versions before it.
+    if (target.isAdopted) versions[direction].unshift(...versions[direction].splice(-1));
+    throw error;
+  }
   versions[direction].pop();
   versions[direction === "undo" ? "redo" : "undo"].push(current);
 }
@@ -72,7 +78,8 @@ export function restore() {
   const undo = stored.undo ?? [{ lines: replaced, stepIndex: replaced.length, scenario }];
   const isOwn = address === location.pathname;
   // The script of an earlier `lab play` on this port would be overwritten, so it joins the history.
-  const earlier = isOwn ? undo : [...undo, { lines, stepIndex }].map((it) => ({ ...it, scenario: null }));
+  const adopted = [...redo, ...undo, { lines, stepIndex }].map((it) => ({ ...it, scenario: null, isAdopted: true }));
+  const earlier = isOwn ? undo : adopted;
   versions.undo = earlier.filter((it) => it.lines?.length > 0);
   versions.redo = isOwn ? redo : [];
   checkpoint = null;
