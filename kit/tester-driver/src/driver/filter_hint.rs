@@ -70,14 +70,14 @@ extern "C" fn print_hint_at_exit() {
         return;
     };
     let mut tests = lab_tests();
+    let is_elsewhere = !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter);
+    if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
+        return;
+    }
     let is_saved = Path::new(OWN_FOLDER).join(filter).with_extension(EXTENSION).is_file();
     if is_saved && tests.iter().any(|test| leaf(test) == PLAYER) {
         let hint = format!("`cargo test -p {package} {PLAYER}` plays your scenarios");
         return printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
-    }
-    let is_elsewhere = !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter);
-    if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
-        return;
     }
     tests.extend(tests_of_other_binaries(Path::new("tests"), package, &tests));
     if let Some(hint) = pattern_hint(package, filter, &tests).or_else(|| hint(filter, &tests)) {
