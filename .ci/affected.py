@@ -85,6 +85,8 @@ def main(messages: str, *files: str) -> None:
 
     for name in changed & packages.keys():
         selected |= tests_of(packages[name])
+        if name.endswith("-harness"):
+            selected.add(f"test {name.removesuffix('-harness')}")
         if name.startswith("plain-"):
             lab = name.removeprefix("plain-")
             selected |= tests_of(packages["plain-tests"]) & {f"test {lab}", f"test {lab}-memory"}
