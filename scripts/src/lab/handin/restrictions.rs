@@ -68,8 +68,8 @@ pub(crate) fn forbidden_crates(root: &Path, code: &Submission, lab: &str) -> Vec
         if sources.any(|(_, text)| String::from_utf8_lossy(text).split(is_separator).any(is_same)) {
             let name = printing::escaped(&name);
             messages.push(format!(
-                "{lab} uses the crate {name}, which the grader does not allow: rewrite that code, \
-                 and run `cargo remove -p {lab} {name}`"
+                "{lab} depends on the crate {name}, which the grader does not allow: do without \
+                 it, and run `cargo remove -p {lab} {name}`"
             ));
         }
     }

@@ -14,7 +14,7 @@ const KEY: &str = "k";
 
 /// How often a controller switches groups during a move: to freeze, to install and to delete, and
 /// twice more if it first checks that both groups are up.
-pub(super) const VISITS: usize = 5;
+pub const VISITS: usize = 5;
 
 /// Servers know each change only from a snapshot.
 pub fn restored_state(ctx: &Context, solution: Solution) {
@@ -36,7 +36,7 @@ pub fn restored_state(ctx: &Context, solution: Solution) {
 
 /// Begins to move the shard of [`KEY`] from one group to the other. Returns the next
 /// configuration, and the controller, which has stopped before its first call to a group.
-pub(super) fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
+pub fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
     let controller = h.controller();
     let mut next = controller.query();
     next.num += 1;
@@ -48,7 +48,7 @@ pub(super) fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stoppe
 }
 
 /// Lets a new controller complete a move, whether or not it has begun.
-pub(super) fn complete(h: &Harness, next: &ShardConfig) {
+pub fn complete(h: &Harness, next: &ShardConfig) {
     let controller = h.controller();
     controller.init();
     if controller.query().num < next.num {

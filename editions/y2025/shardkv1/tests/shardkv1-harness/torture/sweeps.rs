@@ -14,14 +14,14 @@ use crate::shardcfg::{GID_1, key2shard};
 use crate::{Gid, Harness, KvClerk, Solution, World, ms, names};
 
 /// The key that the clients use. Only its shard moves, so each message of a change matters.
-pub(super) const KEY: &str = "a";
+pub const KEY: &str = "a";
 
 /// How long the workload waits for a change or a client before it continues without them.
 const PATIENCE: Duration = ms(1000);
 
 /// Gives the shard to a group. The change has a controller of its own, which supersedes one that
 /// a fault delays. Returns the number of the new configuration.
-pub(super) fn give_shard(world: &Arc<World>, gid: Gid) -> u64 {
+pub fn give_shard(world: &Arc<World>, gid: Gid) -> u64 {
     let controller = world.controller();
     controller.init();
     let mut next = controller.query();
