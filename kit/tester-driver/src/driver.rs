@@ -145,7 +145,9 @@ fn run_batch(test: &Test, options: &RunOptions) -> Option<Failure> {
 ///
 /// Two cases skip stages: see [`run_for_parent`] and [`stuck_reporter`].
 fn process_seed(test: &Test, options: &RunOptions, lines: &Arc<TestLines>) -> Outcome {
-    let mut outcome = further_seeds::run(test, run_seed(test, options, lines), lines);
+    let first = run_seed(test, options, lines);
+    let test = &mut test.clone();
+    let mut outcome = further_seeds::run(test, first, lines);
     let _reporting = early_stop::delay_stop();
     let delivery = choose_delivery(test, &outcome);
     match delivery {

@@ -22,7 +22,9 @@ const NANOS_PER_BYTE: u64 = 1;
 
 /// Runs further seeds if the test may have them. Returns the outcome of the one that fails, and
 /// puts its lines into `lines`. Otherwise returns `first`. Stores the results of the other runs.
-pub(super) fn run(test: &Test, first: Outcome, lines: &TestLines) -> Outcome {
+///
+/// If a further seed fails, `test` says so afterwards, because its replay may need a subprocess too.
+pub(super) fn run(test: &mut Test, first: Outcome, lines: &TestLines) -> Outcome {
     let mut options = first.run().options.clone();
     if first.failure().is_some()
         // A memory test is slow, and keeps the others waiting.
@@ -32,7 +34,7 @@ pub(super) fn run(test: &Test, first: Outcome, lines: &TestLines) -> Outcome {
     {
         return first;
     }
-    let test = &Test { has_further_seeds: true, ..test.clone() };
+    test.has_further_seeds = true;
     let mut passed = vec![first];
     while should_continue(&passed) {
         options.config.seed = options.config.seed.wrapping_add(1);
@@ -53,6 +55,7 @@ pub(super) fn run(test: &Test, first: Outcome, lines: &TestLines) -> Outcome {
             suite.course_runs
         ));
     });
+    test.has_further_seeds = false;
     let first = passed.remove(0);
     report_others(passed, &first, lines);
     first

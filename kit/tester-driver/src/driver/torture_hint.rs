@@ -27,6 +27,8 @@ pub(super) fn add_pass(test: &Test) {
     let package = &test.name.package;
     let mut tests = invocation().all_tests().to_vec();
     tests.retain(|path| suite::is_provided(&TestName::of(package, path)));
+    // A part is complete without its optional challenges.
+    tests.retain(|path| is_torture(path) || parts::has_credit(package, path));
     suite::with(|suite| {
         suite.passed_paths.insert(test.name.path.clone());
         if let Some(line) = format_line(package, &tests, |path| suite.passed_paths.contains(path)) {
@@ -38,6 +40,11 @@ pub(super) fn add_pass(test: &Test) {
 /// Cargo runs a lab's binaries in the order of their names, and stops at the first that fails.
 fn is_last_binary(test: &Test) -> bool {
     let binary = parts::package_and_binary(test.file).map_or("", |(_, binary)| binary);
+    // The memory tests are only a few of their part, so the command must have selected all of it.
+    let is_part = |filter: &String| parts::is_part_tag(filter.trim_prefix('_'));
+    if binary == parts::MEMORY_BINARY && !invocation().filters.iter().any(is_part) {
+        return false;
+    }
     binary >= test.name.package.as_str()
         && (binary >= parts::MEMORY_BINARY
             || !Path::new("tests").join(parts::MEMORY_BINARY).exists())

@@ -9,6 +9,7 @@ use toml::de::{DeTable, DeValue};
 
 use crate::program::test_name::TestName;
 use tester_core::run::locks::Once;
+use tester_core::run::options::workspace_file;
 
 /// Comes after each part.
 const WHOLE_LAB: char = 'Z';
@@ -28,17 +29,34 @@ pub(crate) fn is_in_course(test: &TestName, file: &str) -> bool {
     if !(test.is_course_test() || test.is_twin())
         || test.is_student_test()
         || ![package, MEMORY_BINARY].contains(&binary)
+        || !is_provided_file(file)
     {
         return false;
     }
+    name::last_word(&test.path) == name::OTHER || listings(package, &test.path).next().is_some()
+}
+
+/// Returns whether a test with this path earns points in some year.
+pub(crate) fn has_credit(package: &str, path: &str) -> bool {
+    listings(package, path).any(|entry| !entry.ends_with("(no credit)"))
+}
+
+/// Returns the entries for a test or its twin in the lists of a lab.
+fn listings(package: &str, path: &str) -> impl Iterator<Item = &'static str> {
     // The last word of a name differs between the years.
-    let is_same = |listed: &str| {
-        name::last_word(&test.path) == name::OTHER
-            || name::twin_of(listed) == name::twin_of(&test.path)
-            || name::twin_of(listed) == test.short_name()
-    };
+    let names = [name::twin_of(path), name::leaf(path).to_owned()];
     let lists = labs_named(package).flat_map(|lab| entries(lab, "lists"));
-    lists.flat_map(|(_, list)| strings(list)).any(is_same)
+    lists.flat_map(|(_, list)| strings(list)).filter(move |it| names.contains(&name::twin_of(it)))
+}
+
+/// Returns whether a student's workspace came with this file. Elsewhere, any file counts.
+fn is_provided_file(file: &str) -> bool {
+    static RECORD: Once<serde_json::Value> = Once::new();
+    let record = RECORD.get_or_init(|| {
+        let text = workspace_file().and_then(|path| std::fs::read_to_string(path).ok());
+        text.unwrap_or_default().parse().unwrap_or_default()
+    });
+    record.get("kit").is_none_or(|files| files.get(&*printing::with_slashes(file)).is_some())
 }
 
 /// Returns these two folders of a path such as `kvsrv/tests/memory/many.rs`.
@@ -145,6 +163,12 @@ mod tests {
         assert_eq!(find_part(&course, "raft", "late_snapshot_X"), Some('D'));
         assert_eq!(find_part(&course, "shardkv1", "small_crashes_X"), Some('B'));
         assert_eq!(find_part(&course, "my-own-system", "walk_X"), None);
+    }
+
+    #[test]
+    fn a_challenge_and_an_unlisted_test_have_no_credit() {
+        let paths = ["moves::join_leave_5B", "challenges::challenge_1_delete_5B", "a::my_own_5B"];
+        assert_eq!(paths.map(|path| has_credit("shardkv", path)), [true, false, false]);
     }
 
     #[test]

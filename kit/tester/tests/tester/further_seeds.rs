@@ -67,7 +67,9 @@ fn run(filter: &str, words: &str) -> (usize, String) {
     let workspace = tempfile::tempdir().unwrap();
     fs::create_dir(workspace.path().join("kit")).unwrap();
     fs::write(workspace.path().join("kit/course.toml"), COURSE).unwrap();
-    fs::write(workspace.path().join(".handout.json"), r#"{"year": 2026}"#).unwrap();
+    let provided = if words.contains("OWN_FILE") { "other.rs" } else { file!() };
+    let record = serde_json::json!({"year": 2026, "kit": {provided.replace('\\', "/"): ""}});
+    fs::write(workspace.path().join(".handout.json"), record.to_string()).unwrap();
     let mut command = lab_command(filter);
     command.current_dir(&workspace).env_remove("LAB_SEED").env_remove("LAB_RUNS");
     command.env_remove("LAB_CHECK").env("RUST_TEST_THREADS", "1");
@@ -92,6 +94,7 @@ fn only_a_short_course_test_with_default_options_gets_further_seeds() {
         ("short_7A", "LAB_CLOCK=real", 1),
         ("short_7A", "VERBOSE=1", 1),
         ("short_7A", "--nocapture", 1),
+        ("short_7A", "OWN_FILE=1", 1),
         ("long_7B", "", 1),
         ("unlisted_7C", "", 1),
         ("early_X", "", 1),
