@@ -138,11 +138,15 @@ pub(crate) fn run_in_temp_repo(
     })
 }
 
-/// Runs `work` in an empty temporary folder.
+/// Runs `work` in an empty temporary folder. Other users cannot read it, because it may get
+/// unreleased solutions.
 pub(crate) fn with_temp_folder<T>(
     work: impl FnOnce(&Path) -> Result<T, String>,
 ) -> Result<T, String> {
-    let folder = tempfile::TempDir::with_prefix("handout-");
+    let mut builder = tempfile::Builder::new();
+    #[cfg(unix)]
+    builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+    let folder = builder.prefix("handout-").tempdir();
     work(folder.map_err(|error| format!("cannot create a temporary folder: {error}"))?.path())
 }
 
@@ -160,6 +164,8 @@ pub fn apply(folder: &Path, options: &[&str], patch: &str) -> Result<(), String>
 
 #[cfg(all(test, target_os = "linux"))]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
 
     #[test]
@@ -167,5 +173,14 @@ mod tests {
         let input = "line\n".repeat(200_000);
         let output = run_with_input(Command::new("timeout").args(["20", "cat"]), &input).unwrap();
         assert_eq!(output.stdout.len(), 1_000_000);
+    }
+
+    #[test]
+    fn a_temporary_folder_is_private_and_disappears() {
+        let folder = with_temp_folder(|folder| {
+            assert_eq!(folder.metadata().unwrap().permissions().mode() & 0o777, 0o700);
+            Ok(folder.to_owned())
+        });
+        assert!(!folder.unwrap().exists());
     }
 }
