@@ -17,7 +17,7 @@ const SCALAR_TYPES: &str =
 
 /// The types that hold no more than their parameter, and the keywords within a type's definition.
 const TRANSPARENT_WORDS: &str = "Mutex FairMutex ReentrantMutex RwLock OnceLock OnceCell LazyLock \
-    Cell RefCell Arc Box Option Wrapping Atomic pub crate super static mut";
+    Cell RefCell Arc Box Option Wrapping Saturating NonZero Atomic pub crate super static mut";
 
 /// The definitions of a crate's types, by their names.
 type Definitions<'a> = BTreeMap<String, Vec<&'a [TokenTree]>>;
@@ -39,16 +39,20 @@ pub(super) fn find(sources: &[Source]) -> Vec<String> {
 }
 
 /// Returns the name and source location of the first mutable static. Unless `with_scalars`, it must
-/// be able to hold more than one number, flag or time.
+/// be able to hold more than one number, flag or time, and a skipped file counts as having one.
 pub(super) fn first_static(sources: &[Source], with_scalars: bool) -> Option<String> {
     let items = crate_statements(sources);
     let definitions = definitions(&items);
     let mutable = mutable_types(&definitions);
-    items.iter().find_map(|(file, tokens)| {
+    let found = items.iter().find_map(|(file, tokens)| {
         let (name, _) = lint_static(tokens, &mutable)?;
         let (_, kind) = split_static(tokens)?;
         let counts = with_scalars || !is_scalar(kind, &definitions);
         counts.then(|| format!("{name} ({file}:{})", name.span().start().line))
+    });
+    found.or_else(|| {
+        let skipped = sources.iter().find(|it| !with_scalars && is_too_deep(&it.tokens))?;
+        Some(format!("in {} (nested too deeply to check)", skipped.name))
     })
 }
 
@@ -71,7 +75,9 @@ fn is_scalar(kind: &[TokenTree], definitions: &Definitions<'_>) -> bool {
                 TokenTree::Ident(_) if is_in(SCALAR_TYPES) || name.starts_with("Atomic") => {
                     scalars += 1;
                 }
+                TokenTree::Ident(_) if is_non_zero(&name) => scalars += 1,
                 TokenTree::Ident(_) => match definitions.get(&name) {
+                    Some(all) if all.iter().all(|it| is_fieldless_enum(it)) => scalars += 1,
                     Some(all) if seen.insert(name) => {
                         waiting.extend(all.iter().map(|it| it.to_vec()));
                     }
@@ -82,6 +88,22 @@ fn is_scalar(kind: &[TokenTree], definitions: &Definitions<'_>) -> bool {
         }
     }
     scalars <= 1
+}
+
+/// Returns whether a name is that of a type such as `NonZeroU64`.
+fn is_non_zero(name: &str) -> bool {
+    let number = name.strip_prefix("NonZero").map(str::to_lowercase);
+    number.is_some_and(|number| SCALAR_TYPES.split(' ').any(|it| it == number))
+}
+
+/// Returns whether a definition lists only variants without fields.
+fn is_fieldless_enum(definition: &[TokenTree]) -> bool {
+    let [TokenTree::Group(body)] = definition else { return false };
+    let is_field = |token: TokenTree| match &token {
+        TokenTree::Group(group) => group.delimiter() != Delimiter::Bracket,
+        _ => is_punct(&token, ':'),
+    };
+    !body.stream().is_empty() && !body.stream().into_iter().any(is_field)
 }
 
 /// Returns whether the recursive functions of this module could overflow the stack.
