@@ -305,7 +305,7 @@ impl<'a> Grader<'a> {
                 && !item.path.starts_with("scripts")
         });
         code.sort_by_key(|item| &item.path);
-        let tests = plan.iter().map(|PlannedTest { test, points, seeds, real_runs }| {
+        let tests = plan.iter().map(|PlannedTest { test, points, seeds, real_runs, .. }| {
             (&test.path, points, seeds, real_runs)
         });
         let rules = format!(

@@ -45,6 +45,8 @@ pub(super) struct PlannedTest {
     /// The number of runs in virtual time.
     pub(super) seeds: u64,
     pub(super) real_runs: u64,
+    /// Whether `--fair` has added it. Such a test is too long for real time.
+    pub(super) is_added: bool,
 }
 
 impl<'a> Scheme<'a> {
@@ -57,10 +59,11 @@ impl<'a> Scheme<'a> {
     }
 
     /// Returns whether a test may get further runs with processes, because the code has a static.
-    pub(super) fn checks_statics(&self, test: &Test) -> bool {
+    pub(super) fn checks_statics(&self, PlannedTest { test, is_added, .. }: &PlannedTest) -> bool {
         Lab::of(&test.package).is_some_and(|lab| lab.has_processes)
             && self.rules.real != Some(0)
             && !points::is_hidden(test)
+            && !is_added
     }
 
     /// Returns whether the instructor has chosen the year.
@@ -174,6 +177,7 @@ impl<'a> Scheme<'a> {
                         points,
                         seeds: self.seeds,
                         real_runs,
+                        is_added: is_added(test),
                     });
                 }
             }
@@ -287,6 +291,16 @@ mod tests {
                 },
             );
         }
+    }
+
+    #[test]
+    fn a_static_gives_an_added_torture_test_no_runs_with_processes() {
+        let tests = ["a::figure_8_2C", "t::walk_X"].map(|name| Test::new("raft", name));
+        with_scheme(Rubric { fair: true, ..Rubric::default() }, |scheme| {
+            let plan = scheme.plan(&tests).unwrap();
+            let checks = plan.iter().map(|it| scheme.checks_statics(it));
+            assert_eq!(Vec::from_iter(checks), [true, false]);
+        });
     }
 
     #[test]

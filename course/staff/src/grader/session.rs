@@ -36,7 +36,8 @@ const MULTIPROCESS_LIMIT_FACTOR: u8 = 4;
 /// The time limit for a run on the wall clock. It ends a run that only waits.
 const TIMEOUT: Duration = Duration::from_secs(180);
 
-/// A static is blamed only after this many failures, because one may be due to a rare bug.
+/// The most runs with processes that a static adds to a test. They end earlier if one passes, or if
+/// the test has lost all its points.
 const MAX_STATIC_CHECKS: u64 = 3;
 
 const MAX_STORED_FAILURES: usize = 3;
@@ -151,7 +152,7 @@ impl<'a> Session<'a> {
     ) -> Result<()> {
         let graded = || test.1.lock().expect("no run panics");
         let has_crashes = graded().tally.coverage.faults.get("crash").is_some_and(|runs| *runs > 0);
-        if !has_crashes || !self.grader.scheme.checks_statics(&test.0.test) {
+        if !has_crashes || !self.grader.scheme.checks_statics(test.0) {
             return Ok(());
         }
         for number in 1..=MAX_STATIC_CHECKS {
@@ -161,7 +162,7 @@ impl<'a> Session<'a> {
             }
         }
         let mut graded = graded();
-        if graded.process_runs.1 > 0 {
+        if blames_static(&graded) {
             graded
                 .notes
                 .push(format!("it fails with processes, which do not share the static {name}"));
@@ -300,6 +301,13 @@ impl Attempt {
     }
 }
 
+/// Returns whether a test fails only with processes. One that fails without them too has a different
+/// bug, which explains a failure with processes, unless all checks fail.
+fn blames_static(test: &TestGrade) -> bool {
+    let (passed, failed) = test.process_runs;
+    failed > 0 && failed == test.tally.failed || passed == 0 && failed >= MAX_STATIC_CHECKS
+}
+
 /// Returns the doubts that the runs have raised, each kind once.
 pub(super) fn doubts(tests: &[TestGrade], is_stopped: bool) -> Vec<Doubt> {
     let mut doubts = Vec::new();
@@ -379,6 +387,22 @@ mod tests {
         };
         let attempt = Attempt { run, ended, output: String::new(), is_forged: false };
         attempt.retry_reason(was_disturbed).is_some()
+    }
+
+    #[test]
+    fn a_static_is_not_blamed_for_a_bug_that_shows_without_processes() {
+        for (other_failures, process_runs, is_blamed) in [
+            (0, (1, 0), false),
+            (0, (0, 1), true),
+            (0, (1, 1), true),
+            (4, (0, 1), false),
+            (4, (1, 2), false),
+            (4, (0, 3), true),
+        ] {
+            let tally = Tally { failed: other_failures + process_runs.1, ..Tally::default() };
+            let test = TestGrade { process_runs, tally, ..TestGrade::default() };
+            assert_eq!(blames_static(&test), is_blamed, "{other_failures} {process_runs:?}");
+        }
     }
 
     #[test]

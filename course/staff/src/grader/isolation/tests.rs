@@ -72,8 +72,13 @@ fn a_private_path_must_be_closed() {
 #[test]
 fn hidden_tests_need_a_single_submission_and_closed_results() {
     let check = |isolation, name, words: &[&str]| {
-        let test =
-            PlannedTest { test: Test::new("raft", name), points: 1.0, seeds: 1, real_runs: 0 };
+        let test = PlannedTest {
+            test: Test::new("raft", name),
+            points: 1.0,
+            seeds: 1,
+            real_runs: 0,
+            is_added: false,
+        };
         let sandbox = Sandbox { isolation, ..Sandbox::new(RUN_LIMITS, USER) };
         check_hidden_tests(&sandbox, &[test], &options(words))
     };
