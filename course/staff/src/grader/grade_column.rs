@@ -50,11 +50,15 @@ impl Column {
     pub(super) fn new(roster: &mut Roster, width: usize, name: Option<&str>) -> Result<Self> {
         let headings = roster.table.headings();
         let needs_maximum = has_platform_maximums(roster) || has_platform_headings(headings);
-        let (index, note) = match find(headings, name)? {
+        let new_name = name.unwrap_or("Grade");
+        // A column that only the copy has must not hide one that the platform imports.
+        let found = match find(&headings[..width], name)? {
+            None => find(&headings[width..], Some(new_name))?.map(|at| width + at),
+            found => found,
+        };
+        let (index, note) = match found {
             Some(index) => (index, None),
-            None => {
-                add(roster, name.unwrap_or("Grade")).map(|(index, note)| (index, Some(note)))?
-            }
+            None => add(roster, new_name).map(|(index, note)| (index, Some(note)))?,
         };
         let heading = roster.table.headings()[index].trim();
         ensure!(

@@ -22,6 +22,8 @@ pub(crate) struct GradedRoster {
     pub(crate) needs_backup: bool,
     /// Without the hidden file, any value may be an edit, or the grader's own.
     pub(super) has_origins: bool,
+    /// Whether the hidden file says nothing about the cells that identify a student.
+    lacks_identities: bool,
     pub(super) labs: Labs,
     origins: BTreeMap<Place, Origin>,
 }
@@ -38,6 +40,7 @@ pub(super) fn merge(roster: &Roster, copy: &Roster, stored: &Origins) -> GradedR
     let mut merged = GradedRoster::new(roster);
     merged.labs.clone_from(&stored.labs);
     merged.has_origins = !stored.cells.is_empty();
+    merged.lacks_identities = stored.lacks_identities();
     // The title follows the roster too.
     merged.needs_backup = !copy.table.title().is_subset(&roster.table.title());
     let origins = BTreeMap::from_iter(stored.cells.iter().map(|(name, origin)| (name, origin)));
@@ -105,6 +108,7 @@ impl GradedRoster {
             is_complete: true,
             needs_backup: false,
             has_origins: false,
+            lacks_identities: false,
             labs: Labs::new(),
             origins,
         }
@@ -129,11 +133,12 @@ impl GradedRoster {
         };
         let roster = self.origin(place).roster.clone();
         let now = roster.as_deref().unwrap_or_default();
-        let mut has_changed = false;
+        let (mut has_changed, mut is_earlier_grade) = (false, false);
         if !is_same(origin.roster_value(), now) && !Cell::are_empty(origin.roster_value(), now) {
             let own = origin.grades.iter().position(|grade| is_same(grade, now));
             origin.grades.drain(..own.unwrap_or(origin.grades.len()));
             has_changed = own.is_none();
+            is_earlier_grade = origin.grades.last().is_some_and(|latest| !is_same(latest, now));
         }
         if is_same(old.value, now) {
             // Without an origin, nothing suggests that somebody has entered this value.
@@ -143,11 +148,22 @@ impl GradedRoster {
         } else if has_changed || identifies {
             self.needs_backup |= now.is_empty();
             let reason = format!("the roster has {}", describe(now));
-            return self.report_loss(&old, &reason, is_edit && !is_imported);
+            // An edit since the last run may have restored the roster's old value.
+            let is_new = old.origin.is_some_and(|it| it.written.is_some());
+            let is_unknown = identifies && self.lacks_identities;
+            let is_conflict = is_edit && (is_new || !is_imported) && !is_unknown;
+            return self.report_loss(&old, &reason, is_conflict);
         } else if !self.sheet.table.can_encode(old.value) {
             return self.report_loss(&old, "the roster's encoding cannot hold it", true);
         } else {
             old.value.clone_into(self.sheet.table.get_mut(place.0, place.1));
+            // This is either an old import, or the instructor's decision on the platform.
+            if is_earlier_grade {
+                let (student, value, heading) = (old.student, describe(old.value), old.heading);
+                self.messages.push(format!(
+                    "{student} keeps {value} in {heading:?}: the roster has the earlier grade {now}"
+                ));
+            }
         }
         self.origins.insert(place, Origin { roster, ..origin });
     }

@@ -82,23 +82,33 @@ impl Origins {
     pub(super) fn parse(text: &[u8]) -> Result<Self> {
         let mut origins: Self = serde_json::from_slice(text)?;
         ensure!(origins.format <= FORMAT_VERSION, "it is from a later release");
-        if let Some(parts) = origins.parts.take() {
+        if let Some(parts) = origins.parts.clone() {
             origins.migrate(&parts);
         }
         Ok(origins)
     }
 
+    /// Returns whether the file is from a release that left out the cells that identify a student.
+    pub(super) fn lacks_identities(&self) -> bool {
+        self.parts.is_some()
+    }
+
     /// An earlier release does not say which column it has graded, or whether it has added that
     /// column. So this takes each column that differs from the roster for such a column.
+    /// An edit may be left from any lab, so it does not show which one a column is for.
     fn migrate(&mut self, parts: &BTreeSet<String>) {
+        let mut changed = BTreeSet::new();
         for ((_, heading), origin) in &mut self.cells {
             if origin.written != origin.roster {
-                origin.grades.extend(origin.written.clone());
-                self.labs.insert(heading.clone(), parts.clone());
+                changed.insert(heading.clone());
+                if let Some(grade) = &origin.written {
+                    origin.grades.push(grade.clone());
+                    self.labs.insert(heading.clone(), parts.clone());
+                }
             }
         }
         for ((_, heading), origin) in &mut self.cells {
-            origin.roster.take_if(|value| value.is_empty() && self.labs.contains_key(heading));
+            origin.roster.take_if(|value| value.is_empty() && changed.contains(heading));
         }
     }
 }

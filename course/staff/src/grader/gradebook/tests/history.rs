@@ -195,6 +195,78 @@ fn the_hidden_files_of_the_releases_open() {
     }
 }
 
+#[test]
+fn a_column_of_the_roster_comes_before_one_of_the_copy() {
+    let mut term = Term::new("ID\na\nb\n");
+    for upload in term.uploads.values_mut().flatten() {
+        upload.result.as_mut().unwrap().of = 50.0;
+    }
+    term.grade("A", "", true, "ID,A\na,30\nb,6\n");
+    term.write(ROSTER, "ID,A [100]\na,\nb,\n");
+    term.grade("A", "", true, "ID,A [100],A\na,60,30\nb,12,6\n");
+}
+
+#[test]
+fn a_column_that_is_added_to_the_copy_is_not_the_default() {
+    for roster in ["ID,Grade\na,\nb,\n", "ID\na\nb\n"] {
+        let term = Term::new(roster);
+        term.grade("A", "--column Grade", true, "ID,Grade\na,30\nb,6\n");
+        term.write(COPY, "ID,Grade,Points\na,30,1\nb,6,\n");
+        let path = term.folder.path().join(ROSTER);
+        let words = ["lab", "merge", "-", "--roster", path.to_str().unwrap()];
+        let Subcommands::Merge { files, .. } = Cli::parse_from(words).command else { panic!() };
+        let gradebook = Gradebook::open(&files).unwrap().unwrap();
+        assert_eq!(gradebook.find_column(&mut gradebook.merge().unwrap()).unwrap().title, "Grade");
+    }
+}
+
+#[test]
+fn an_earlier_grade_that_returns_in_the_roster_is_named() {
+    let mut term = Term::new("ID,A\na,\nb,\n");
+    term.grade("A", "", true, "ID,A\na,30\nb,6\n");
+    term.hand_in("A", "a", 50);
+    term.grade("A", "", true, "ID,A\na,50\nb,6\n");
+    term.write(ROSTER, "ID,A\na,30\nb,6\n");
+    let copy = "ID,A,B\na,50,30\nb,6,6\n";
+    let messages = term.grade("B", "", true, copy);
+    let line = "a keeps 50 in \"A\": the roster has the earlier grade 30\n";
+    assert!(messages.starts_with(line) && !messages.contains("b keeps"), "{messages}");
+    assert!(!term.grade("B", "", true, copy).contains("keeps"));
+}
+
+#[test]
+fn an_edit_back_to_the_rosters_value_conflicts_with_a_new_one() {
+    let term = Term::new("ID,A\na,20\nb,\n");
+    term.grade("A", "--replace-grades", true, "ID,A\na,30\nb,6\n");
+    term.write(COPY, "ID,A\na,20\nb,5\n");
+    term.write(ROSTER, "ID,A\na,25\nb,5\n");
+    let messages = term.grade("B", "", false, "ID,A,B\na,25,30\nb,5,6\n");
+    assert!(messages.starts_with("warning: a loses 20 in \"A\": the roster has 25"), "{messages}");
+    // The edit of `b` is imported, so only the roster changes.
+    term.write(ROSTER, "ID,A\na,25\nb,7\n");
+    term.grade("B", "", true, "ID,A,B\na,25,30\nb,7,6\n");
+}
+
+#[test]
+fn an_old_hidden_file_does_not_give_an_edit_to_the_last_lab() {
+    let term = Term::new("ID,A,B\na,,\nb,,\n");
+    term.write(COPY, "ID,A,B\na,,30\nb,5,6\n");
+    let hidden = r#"{"parts":["B"],"cells":[
+        [["a","A"],{"roster":"","written":""}],[["a","B"],{"roster":"","written":"30"}],
+        [["b","A"],{"roster":"","written":null}],[["b","B"],{"roster":"","written":"6"}]]}"#;
+    term.write(HIDDEN, hidden);
+    term.grade("A", "--keep-grades", true, "ID,A,B\na,30,30\nb,5,6\n");
+}
+
+#[test]
+fn a_corrected_team_is_no_conflict_with_an_old_hidden_file() {
+    let term = Term::new("ID,Team\na,Red\nb,Green\n");
+    term.write(COPY, "ID,Team,A\na,Red,25\nb,Blue,6\n");
+    term.write(HIDDEN, include_str!("5d7b62a9.json"));
+    let messages = term.grade("B", "", true, "ID,Team,A,B\na,Red,25,30\nb,Green,6,6\n");
+    assert!(messages.starts_with("b loses Blue in \"Team\""), "{messages}");
+}
+
 /// The cells that are not empty, by student and column.
 type Sheet = BTreeMap<(String, String), String>;
 
