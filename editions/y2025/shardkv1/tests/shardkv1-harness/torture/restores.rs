@@ -34,7 +34,7 @@ pub fn restored_state(ctx: &Context, solution: Solution) {
     });
 }
 
-/// Begins to move the shard of [`KEY`] from one group to the other. Returns the next
+/// Begins to move the shard of one key from one group to the other. Returns the next
 /// configuration, and the controller, which has stopped before its first call to a group.
 pub fn begin_move(h: &Harness, other: Gid) -> (ShardConfig, Option<Stopped>) {
     let controller = h.controller();
