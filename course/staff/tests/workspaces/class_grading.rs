@@ -242,8 +242,9 @@ fn submit_checks_the_rules_and_writes_what_the_grader_reads() {
     };
     let archive = Path::new("lab2a-handin.zip");
     for (code, rule) in [
+        ("pub use real_lazy_static::lazy_static;\n", "`cargo remove -p raft real-lazy-static`\n"),
         (
-            "pub use real_lazy_static::lazy_static;\n",
+            "pub use itertools::Itertools;\n",
             "may use only the crates bytes, crossbeam-channel, labrpc, labrt, labstd, lazy_static, \
              log, parking_lot, rand, serde\n",
         ),
