@@ -93,9 +93,10 @@ need() {
     command -v "$1" >/dev/null || fail "$1 is still missing"
 }
 
-# In CI, the unit tests of the grader's sandbox fail without bubblewrap.
+# A test that lacks a program fails with DENY_SKIPS, and otherwise only prints a warning.
 need_for_tests() {
-    [ -z "${CI:-}" ] || need bwrap debian bubblewrap
+    need bwrap debian bubblewrap
+    export DENY_SKIPS=1
 }
 
 # debian PACKAGE...: installs packages of Debian or Ubuntu.

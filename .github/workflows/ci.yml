@@ -44,6 +44,11 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.part }}
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      # Ubuntu 24.04 denies user namespaces to bubblewrap, which the grader's tests need.
+      - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run ${{ matrix.part }}
 
   platform:

@@ -73,7 +73,11 @@ jobs:
           fetch-depth: 0
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --no-self-update --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run
-      # The grader depends most on Cargo. The job `part` says why it needs this setting.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      # The job `part` says why the tests need this setting.
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
+      # The grader depends most on Cargo.
       - run: .ci/full grader

@@ -94,8 +94,8 @@ fn option_errors(command: &str) -> Option<String> {
     }
     if !program.exists() {
         let problem = format!("scripts/{command} needs: cargo build --workspace --all-features");
-        assert!(std::env::var_os("CI").is_none(), "{problem}");
-        printing::error_line!("warning: not tested: {problem}");
+        assert!(std::env::var_os("DENY_SKIPS").is_none(), "{problem}");
+        printing::to_stderr(format!("warning: not tested: {problem}\n"));
         return None;
     }
     // With `--help` at the end, a program reads the options before it, and does nothing else.

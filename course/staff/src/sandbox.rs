@@ -349,8 +349,8 @@ mod tests {
     fn a_folder_under_a_system_path_can_be_hidden() {
         let mut sandbox = Sandbox::new(Limits { cpu: 9, memory: 16, files: 1, processes: 9 }, None);
         if let Err(reason) = sandbox.enable_isolation() {
-            assert!(std::env::var_os("CI").is_none(), "{reason}");
-            return printing::error_line!("warning: not tested: {reason}");
+            assert!(std::env::var_os("DENY_SKIPS").is_none(), "{reason}");
+            return printing::to_stderr(format!("warning: not tested: {reason}\n"));
         }
         let folder = tempfile::tempdir().unwrap();
         sandbox.hidden_folder = Some("/usr/share".into());

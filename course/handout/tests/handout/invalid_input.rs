@@ -41,17 +41,10 @@ fn folder_that_the_finder_has_shown_is_still_empty() {
     assert_eq!(run_handout(scratch.path(), "--lab raft"), (Some(0), String::new()));
 }
 
-#[cfg(unix)]
 #[test]
 fn unwritable_folder_is_reported() {
-    use std::os::unix::fs::PermissionsExt;
-
-    let scratch = tempfile::tempdir().unwrap();
-    fs::set_permissions(scratch.path(), PermissionsExt::from_mode(0o500)).unwrap();
-    if fs::write(scratch.path().join("probe"), "").is_ok() {
-        // Skip this check for root, because root can write to every folder.
-        return;
-    }
-    let (status, output) = run_handout(&scratch.path().join("labs"), "");
+    // Root ignores permissions, but nobody can create a folder below a file.
+    let file = tempfile::NamedTempFile::new().unwrap();
+    let (status, output) = run_handout(&file.path().join("labs"), "");
     assert_eq!((status, output.lines().count()), (Some(2), 1), "{output}");
 }
