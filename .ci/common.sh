@@ -120,7 +120,7 @@ crate() {
 
 # The code is formatted, and passes Clippy. The shell, Python and JavaScript files pass
 # their linters, except the older files in .ci/unlinted. .ci/quick begins with this part too.
-# Needs rustfmt, Clippy, ShellCheck, Ruff, mypy, ESLint and TypeScript.
+# Needs rustfmt, Clippy, ShellCheck, Ruff, mypy, and Node.js 26 with the packages of package.json.
 check_lint() {
     local tool
     for tool in cargo rustfmt cargo-clippy; do

@@ -1,4 +1,4 @@
-FROM rust:1-bookworm
+FROM rust:1.100-trixie
 
 # The image names its toolchain by its version. For the name `stable` in rust-toolchain.toml,
 # rustup would download a second one.

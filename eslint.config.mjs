@@ -1,0 +1,9 @@
+// @ts-check
+import js from "@eslint/js";
+import globals from "globals";
+
+export default [
+  js.configs.recommended,
+  { languageOptions: { globals: globals.browser } },
+  { files: ["**/page/*.js"], languageOptions: { sourceType: "script" } },
+];
