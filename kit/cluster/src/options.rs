@@ -105,7 +105,6 @@ pub(crate) enum PromptLine {
     Quit,
 }
 
-// Add new commands at the end: a supervisor of an older release decodes them by variant index.
 /// A command for a running cluster.
 #[derive(Clone, Debug, Subcommand, Serialize, Deserialize)]
 pub(crate) enum Command {

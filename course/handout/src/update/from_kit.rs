@@ -16,16 +16,6 @@ use crate::text::walkthroughs;
 use crate::workspace::contents::LOCK;
 use crate::workspace::record::Record;
 
-/// A workspace has `scripts/lab update` if it has this file.
-const UPDATE_COMMAND_SOURCE: &str = "scripts/src/lab/update.rs";
-
-/// The handbook of a workspace without that command describes a `git pull`.
-const PULL_WARNING: &str = "\
-If a class uses this workspace, its students must not update with `git pull`.
-Send them the message under \"Workspaces without `lab update`\" in the kit's
-CHANGELOG.md.
-";
-
 /// What the user asks for.
 pub(crate) struct Request<'a> {
     /// The labs to add.
@@ -204,8 +194,5 @@ fn next_steps(comparison: &Comparison<'_>) -> String {
         text += &format!("warning: {problem}\n");
     }
     text.extend(comparison.upgrade_note());
-    if !record.has_kit_file(UPDATE_COMMAND_SOURCE.as_ref()) {
-        text += PULL_WARNING;
-    }
     text
 }

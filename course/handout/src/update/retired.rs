@@ -6,13 +6,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use toml_edit::{DocumentMut, Item as TomlItem};
+use toml_edit::{DocumentMut, Item};
 
 use super::comparison::Comparison;
 use super::own_packages;
-use crate::files::item::Item;
 use crate::files::manifest;
-use crate::workspace::contents::{KIT_DIR, MR_TESTER_COMPAT};
+use crate::workspace::contents::KIT_DIR;
 
 /// The retired packages of an update.
 pub(super) struct Retired<'a> {
@@ -24,23 +23,13 @@ pub(super) struct Retired<'a> {
 }
 
 impl<'a> Retired<'a> {
-    /// Finds the kit's packages that the source has dropped, or has only for the previous updater.
-    /// The labs in `kept` stay in any case.
+    /// Finds the kit's packages that the source has dropped. The labs in `kept` stay in any case.
     pub(super) fn new(comparison: &Comparison<'a>, kept: &BTreeSet<String>) -> Self {
         let Comparison { workspace, source, files, .. } = comparison;
         let mut folders = own_packages::folders(files.keys());
         folders.retain(|folder| Path::new(folder).starts_with(KIT_DIR) && !kept.contains(folder));
-        let empty = format!("{KIT_DIR}/{MR_TESTER_COMPAT}");
-        // The tests of a class that is still on an earlier release need that package.
-        let names_it = |item: &Item| {
-            let text = String::from_utf8_lossy(&item.contents);
-            let file: DocumentMut = text.parse().unwrap_or_default();
-            manifest::dependencies(&file).any(|(name, _)| name == MR_TESTER_COMPAT)
-        };
-        let mut manifests = source.latest.values().filter(|it| it.path.ends_with("Cargo.toml"));
-        let is_unused = !manifests.any(names_it);
         let current = own_packages::folders(source.latest.keys());
-        folders.retain(|folder| !current.contains(folder) || *folder == empty && is_unused);
+        folders.retain(|folder| !current.contains(folder));
         Retired { workspace, root: own_packages::read_manifest(workspace), folders }
     }
 
@@ -54,8 +43,8 @@ impl<'a> Retired<'a> {
         }
     }
 
-    fn has_path(&self, package: &str, source: &TomlItem) -> bool {
-        let path = source.get("path").and_then(TomlItem::as_str);
+    fn has_path(&self, package: &str, source: &Item) -> bool {
+        let path = source.get("path").and_then(Item::as_str);
         let folder = path.and_then(|path| own_packages::resolve(self.workspace, package, path));
         folder.is_some_and(|folder| self.folders.contains(&folder))
     }

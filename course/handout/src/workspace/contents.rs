@@ -59,10 +59,6 @@ const ROOT_PACKAGES: [&str; 3] = ["labrpc", "scripts", "scripts/toolbox"];
 
 const MR_APPS: &str = "mrapps";
 
-/// An empty package. The manifest of a begun MapReduce names it, and a student takes this release
-/// with the previous updater, which leaves that line. So only the next release can drop it.
-pub(crate) const MR_TESTER_COMPAT: &str = "tester-mapreduce-compat";
-
 const STUDENT_DOCS: [&str; 9] = [
     "bundle.md",
     "dslogs.md",
@@ -217,10 +213,9 @@ impl Handout {
     fn workspace_members(&self, labs: &[String]) -> Vec<String> {
         let applications = self.has_mr_apps().then_some(MR_APPS);
         let top = applications.into_iter().chain(ROOT_PACKAGES).map(str::to_owned);
-        let testers =
-            [MR_TESTER, MR_TESTER_COMPAT].into_iter().filter(|_| self.has_lab("mapreduce"));
+        let tester = self.has_lab("mapreduce").then_some(MR_TESTER);
         let kit =
-            KIT_PACKAGES.into_iter().chain(testers).map(|package| format!("{KIT_DIR}/{package}"));
+            KIT_PACKAGES.into_iter().chain(tester).map(|package| format!("{KIT_DIR}/{package}"));
         let facades = facades::crate_names().map(|name| format!("{}/{name}", facades::LABSTD_DIR));
         let stores = cluster_stores::is_included(self)
             .then(|| crate::cargo::cluster_stores::PACKAGE_DIR.to_owned());
@@ -280,9 +275,7 @@ impl Handout {
             ["scripts", name] => given(!settings::STAFF_SCRIPTS.contains(&name)),
             ["stores", ref path @ ..] => in_kit(cluster_stores::has_file(self, path)),
             ["labstd", "conformance", ..] => None,
-            [MR_TESTER | MR_TESTER_COMPAT, ..] => {
-                in_kit(self.has_lab("mapreduce") && !strip::is_omitted(flat))
-            }
+            [MR_TESTER, ..] => in_kit(self.has_lab("mapreduce") && !strip::is_omitted(flat)),
             [package, ..] if KIT_PACKAGES.contains(&package) => in_kit(!strip::is_omitted(flat)),
             [package, ..] if ROOT_PACKAGES.contains(&package) => given(!strip::is_omitted(flat)),
             [MR_APPS, "Cargo.toml"] | [MR_APPS, "src", "hash.rs" | "words.rs"] => {

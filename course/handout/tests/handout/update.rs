@@ -269,11 +269,6 @@ fn only_a_change_of_the_kit_leads_to_the_upgrade_steps() {
     assert!(!workspace.update("--lab kvraft").contains("upgrading.md"));
     make_outdated(&workspace, "kit/tester/src/lib.rs");
     assert!(workspace.update("").ends_with("see its docs/upgrading.md.\n"));
-
-    let record = workspace.read(".handout.json").replace("src/lab/update.rs", "src/lab/gone.rs");
-    workspace.write(".handout.json", &record);
-    let text = workspace.update("");
-    assert!(text.contains("CHANGELOG.md") && text.contains("not update with `git pull`"));
 }
 
 #[test]

@@ -3,37 +3,11 @@
 use super::RAFT;
 use super::fixture::{Folder, MANIFEST, class_and_student};
 
-const COMPAT: &str = "tester-mapreduce-compat";
-
 /// Adds a package to the class's kit.
 fn add_package(class: &Folder, name: &str) {
     class.write(&format!("kit/{name}/Cargo.toml"), "");
     class.write(&format!("kit/{name}/src/lib.rs"), "");
     class.write("Cargo.toml", &format!("{MANIFEST}{name} = {{ path = 'kit/{name}' }}\n"));
-}
-
-#[test]
-fn the_empty_package_is_removed_without_a_new_commit_unless_the_class_uses_it() {
-    let (_top, class, student) = class_and_student();
-    let own = "[dev-dependencies]\r\nlibc   = '1' # mine\r\n";
-    add_package(&class, COMPAT);
-    class.write("raft/Cargo.toml", &format!("[dev-dependencies]\n{COMPAT}.workspace = true\n"));
-    class.publish(2023, &[]);
-    student.update("../class");
-    let with_line = format!("{own}{COMPAT}.workspace = true\r\n");
-    student.write("raft/Cargo.toml", &with_line);
-    assert_eq!(student.update("../class"), "Up to date.");
-
-    class.write("raft/Cargo.toml", "[dev-dependencies]\n");
-    class.publish(2023, &[]);
-    for _ in 0..2 {
-        // The previous updater leaves this line.
-        student.write("raft/Cargo.toml", &with_line);
-        let text = student.update("../class");
-        assert!(text.contains("retired packages from raft/Cargo.toml Updated"), "{text}");
-        assert_eq!(student.read("raft/Cargo.toml"), own);
-    }
-    assert_eq!(student.update("../class"), "Up to date.");
 }
 
 #[test]
