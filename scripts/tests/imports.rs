@@ -96,7 +96,7 @@ const GRADER_DATA: &str = "options downloads discovery doubts results \
 const GRADING: &str = "points scheme build_workspace concurrency session isolation";
 const GRADER_OUTPUTS: &str =
     "student_view report csv_report grade_column gradebook data_loss outputs";
-const GRADER_COMMANDS: &str = "gradescope merge grade compat_tests";
+const GRADER_COMMANDS: &str = "gradescope merge grade releases";
 
 #[test]
 fn the_data_of_the_grader_flows_one_way() {

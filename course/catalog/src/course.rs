@@ -386,12 +386,12 @@ fn string_pairs(item: &'static Item) -> Result<Vec<(&'static str, &'static str)>
 }
 
 fn parse_string(item: &'static Item) -> Result<&'static str, String> {
-    Ok(item.as_str().ok_or("expected a text")?)
+    Ok(item.as_str().ok_or("expected a string")?)
 }
 
 fn parse_strings(item: &'static Item) -> Result<Vec<&'static str>, String> {
     let list = item.as_array().and_then(|array| array.iter().map(|one| one.as_str()).collect());
-    Ok(Option::ok_or(list, "expected a list of texts")?)
+    Ok(Option::ok_or(list, "expected a list of strings")?)
 }
 
 fn parse_go_cost(item: &Item) -> Result<InGo, String> {

@@ -24,8 +24,6 @@
 
 mod audit;
 mod build_workspace;
-#[cfg(test)]
-mod compat_tests;
 mod concurrency;
 mod csv_report;
 mod csv_table;
@@ -43,6 +41,8 @@ mod options;
 mod outputs;
 mod owners;
 mod points;
+#[cfg(test)]
+mod releases;
 mod report;
 mod results;
 mod roster;

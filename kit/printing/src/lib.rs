@@ -1,5 +1,6 @@
 //! Functions that print the output of this repository's binaries. All crates of
-//! the repository may use this crate. It uses none of them.
+//! the repository may use this crate. It uses none of them. Because all labs depend on it, its
+//! build script is what keeps two workspaces with one target folder from running each other's code.
 //!
 //! | output | function | if writing fails |
 //! |---|---|---|

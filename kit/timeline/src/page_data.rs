@@ -224,7 +224,7 @@ impl PageData {
             }
         }
         if damaged > 0 {
-            let what = if damaged == 1 { "line is no event" } else { "lines are no events" };
+            let what = if damaged == 1 { "line is not an event" } else { "lines are not events" };
             self.missing.push(format!("{TRACE} is damaged: {damaged} {what}."));
         }
         self.calls = calls.all().to_vec();

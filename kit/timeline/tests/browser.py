@@ -519,7 +519,7 @@ def check_damaged(browser, dslogs, folder):
     (folder / "servers.txt").unlink()
     browser.open(write_page(dslogs, folder))
     missing = browser.run("return byId('missing').textContent")
-    assert "servers.txt is missing." in missing and "1 line is no event" in missing, missing
+    assert "servers.txt is missing." in missing and "1 line is not an event" in missing, missing
     trace.unlink()
     browser.open(write_page(dslogs, folder))
     assert "trace.jsonl is missing." in browser.run("return byId('missing').textContent")

@@ -52,7 +52,7 @@ fn the_page_says_what_is_missing() {
     let expected = [
         "The bundle has format 2, not 1.",
         "The beginning of the trace was cut off.",
-        "trace.jsonl is damaged: 1 line is no event.",
+        "trace.jsonl is damaged: 1 line is not an event.",
     ];
     assert_eq!(missing(&[&files[..], &[("trace.jsonl", cut)]].concat()), json!(expected));
 

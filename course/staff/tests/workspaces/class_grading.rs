@@ -57,7 +57,7 @@ fn every_entry_gets_a_grade_or_a_reason() {
         run(&["merge", parts[0].to_str().unwrap(), parts[1].to_str().unwrap()], "all.json");
     assert_eq!(points(&all), ["ann 4.0", "bob 4.0", "cy 0.0"]);
     let csv = fs::read_to_string(file("grades.csv")).unwrap();
-    assert!(csv.contains("\ndan.rar,,,,\"not graded: it cannot be read: it is no folder"), "{csv}");
+    assert!(csv.contains("\ndan.rar,,,,\"not graded: it cannot be read: it is not a"), "{csv}");
 
     class.copy("cy", "plain/raft");
     let (_, resumed) = grade(&["--shard", "1/2", "--resume"], "1.json");

@@ -29,7 +29,7 @@ use std::process::Command;
 use crate::program::test_name::TestName;
 
 /// Marks a child process. labrt would reject an unknown name that begins with `LAB_`.
-const CHILD_ENV_VAR: &str = "TESTER_SPECIMEN";
+const CHILD_ENV_VAR: &str = "TESTER_CHILD";
 
 const DEFAULT_SEED: &str = "0x2a";
 

@@ -77,7 +77,7 @@ pub(crate) fn walk(mut file: impl Read + Seek, visit: Visitor<'_>) -> io::Result
         [b'P', b'K', ..] => walk_zip(file, visit),
         [0x1f, 0x8b, ..] => walk_tar(MultiGzDecoder::new(file), visit),
         _ if start.get(257..262) == Some(b"ustar") => walk_tar(file, visit),
-        _ => Err(io::Error::other("it is no folder, and no zip, tar or tar.gz archive")),
+        _ => Err(io::Error::other("it is not a folder, or a zip, tar or tar.gz archive")),
     }
 }
 

@@ -318,7 +318,7 @@ mod tests {
     fn invalid_archives_are_rejected_with_a_reason() {
         let good = tar_gz(&[("raft/src/lib.rs", b"mod a;")]);
         for (bytes, reason) in [
-            (&b"Rar!\x1a\x07"[..], "it is no folder, and no zip, tar or tar.gz archive"),
+            (&b"Rar!\x1a\x07"[..], "it is not a folder, or a zip, tar or tar.gz archive"),
             (&good[..good.len() - 6], "cannot be read: "),
             (&tar_gz(&[("raft/src/../../../x", b"")]), "../x leads out of the archive"),
             (&tar_gz(&[("a/raft/src/a.rs", b""), ("b/raft/src/a.rs", b"")]), "has both a and b"),
