@@ -159,9 +159,11 @@ impl GradedRoster {
             old.value.clone_into(self.sheet.table.get_mut(place.0, place.1));
             // This is either an old import, or the instructor's decision on the platform.
             if is_earlier_grade {
-                let (student, value, heading) = (old.student, describe(old.value), old.heading);
                 self.messages.push(format!(
-                    "{student} keeps {value} in {heading:?}: the roster has the earlier grade {now}"
+                    "{} keeps {} in {:?}: the roster has the earlier grade {now}",
+                    old.student,
+                    describe(old.value),
+                    old.heading
                 ));
             }
         }
