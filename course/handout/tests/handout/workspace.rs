@@ -60,7 +60,7 @@ fn a_workspace_has_the_tools_but_no_maintainer_files() {
 #[test]
 fn no_harness_library_depends_on_a_lab() {
     let workspace = Workspace::new("--year 2026");
-    for library in ["raft-harness", "shardkv1-harness"] {
+    for library in ["raft-harness", "kvraft1-harness", "shardkv1-harness"] {
         let mut cargo = std::process::Command::new(env!("CARGO"));
         cargo.args(["tree", "--offline", "--prefix=none", "-p", library]);
         let tree = cargo.current_dir(workspace.root()).output().unwrap().stdout;

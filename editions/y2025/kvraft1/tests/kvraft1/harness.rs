@@ -1,4 +1,4 @@
-//! The servers and clerks, with the traits that the tester needs.
+//! The harness library in `tests/kvraft1-harness`, with the servers and clerks of this package.
 //!
 //! This file names everything that the tests need of a student's crates. The clerk has
 //! the trait and the errors of the student's crate `kvsrv1`:
@@ -19,14 +19,16 @@
 //! ```
 
 use kvraft1::KvServer;
+use kvraft1_harness::Solution;
+pub(crate) use kvraft1_harness::{Clerk, Harness, MakeServer};
 use kvsrv1::KvClerk;
 use labrpc::ClientEnd;
-use tester::versioned;
-use tester::{Cluster, Columns, Context, Factory, Net, Node, Setup};
+use tester::{Context, Factory, Net, Node, Setup};
 
-/// Makes the servers of a test. The `Option<usize>` is a size in bytes: if Raft's log is
-/// larger, the servers must trim it. With `None` there is no limit.
-pub(crate) type MakeServer = Factory<Box<dyn Node>, Option<usize>>;
+/// Makes the servers and clerks of this crate.
+pub(crate) fn solution() -> Solution {
+    Solution { servers: reference(), clerk }
+}
 
 /// Makes the servers of this crate.
 pub(crate) fn reference() -> MakeServer {
@@ -51,18 +53,12 @@ tester::versioned_clerk! {
     struct OwnClerk(kvraft1::Clerk) with kvsrv1::KvError;
 }
 
-/// A clerk, perhaps in another process.
-pub(crate) type Clerk = Box<dyn versioned::Clerk>;
-
 tester::portable! {
     /// Creates a clerk for the servers at these ends.
     pub(crate) fn clerk(ends: Vec<ClientEnd>) -> Clerk {
         Box::new(OwnClerk(kvraft1::Clerk::new(ends)))
     }
 }
-
-/// The servers and clerks of this lab.
-pub(crate) type Harness = versioned::Harness<Box<dyn Node>, Clerk>;
 
 /// Starts `n` servers.
 pub(crate) fn harness(
@@ -72,7 +68,5 @@ pub(crate) fn harness(
     net: Net,
     max_raft_state: Option<usize>,
 ) -> Harness {
-    ctx.set_columns(Columns::Operations);
-    let cluster = Cluster::new(ctx, n, net, move |setup| make.make(setup, max_raft_state));
-    Harness::new(cluster, clerk)
+    kvraft1_harness::harness(ctx, Solution { servers: make, clerk }, n, net, max_raft_state)
 }

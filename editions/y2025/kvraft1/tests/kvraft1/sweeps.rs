@@ -1,20 +1,14 @@
 //! Systematic fault injection ([`tester::faults::sweep`]) during leader changes and snapshots.
 
-use tester::faults::Faults;
-use tester::{Context, Net};
+use kvraft1_harness::torture;
 
-use crate::harness::{Harness, MakeServer, harness, reference};
-
-fn three(ctx: &Context, make: MakeServer, max_raft_state: Option<usize>) -> Harness {
-    Faults::new(ctx);
-    harness(ctx, make, 3, Net::Reliable, max_raft_state)
-}
+use crate::harness::solution;
 
 #[test]
 fn sweep_new_leader_X() {
     tester::test("Test: systematic faults, a read during a change of leader", |ctx| {
         ctx.checks_rules("kvraft1:1,4,6,10");
-        three(ctx, reference(), None).sweep_new_leader(85);
+        torture::sweep_new_leader(ctx, solution());
     });
 }
 
@@ -22,6 +16,6 @@ fn sweep_new_leader_X() {
 fn sweep_snapshots_X() {
     tester::test("Test: systematic faults, catching up by a snapshot", |ctx| {
         ctx.checks_rules("kvraft1:5,1,4,10");
-        three(ctx, reference(), Some(1)).sweep_snapshots(45);
+        torture::sweep_snapshots(ctx, solution());
     });
 }
