@@ -59,7 +59,7 @@ const ROOT_PACKAGES: [&str; 3] = ["labrpc", "scripts", "scripts/toolbox"];
 
 const MR_APPS: &str = "mrapps";
 
-const STUDENT_DOCS: [&str; 9] = [
+const STUDENT_DOCS: [&str; 10] = [
     "bundle.md",
     "dslogs.md",
     "dstest.md",
@@ -69,6 +69,7 @@ const STUDENT_DOCS: [&str; 9] = [
     "processes.md",
     "store-operations.md",
     "timeline.md",
+    "variables.md",
 ];
 
 const BOOK_DIR: &str = "book";

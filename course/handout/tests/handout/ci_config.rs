@@ -8,8 +8,6 @@ const KIT_WORKFLOWS: [&str; 3] = [
     include_str!("../../../../.github/workflows/pages.yml"),
 ];
 
-const DSTEST_MANUAL: &str = include_str!("../../../../docs/dstest.md");
-
 /// GitHub's actions, each with its first version for Node 24.
 const MIN_ACTION_VERSIONS: [(&str, u32); 5] = [
     ("checkout", 5),
@@ -27,7 +25,7 @@ fn workflows_and_dev_container_are_configured_correctly() {
     for workflow in workflows {
         assert!(workflow.contains("rustup toolchain install") && !workflow.contains("rustup show"));
     }
-    for workflow in workflows.into_iter().chain([DSTEST_MANUAL]) {
+    for workflow in workflows {
         for (_, action) in workflow.lines().filter_map(|line| line.split_once("uses: actions/")) {
             let (name, version) = action.split_once("@v").expect("an action has a version");
             let (_, first) =

@@ -4,7 +4,7 @@ use std::fs;
 
 use toml_edit::DocumentMut;
 
-use crate::support::{Workspace, run_handout};
+use crate::support::{Workspace, repo_root, run_handout};
 
 const CARGO_CONFIG: &str = ".cargo/config.toml";
 
@@ -131,11 +131,12 @@ fn an_update_adds_the_ignore_file_unless_the_student_has_one() {
 }
 
 #[test]
-fn editor_settings_are_in_the_handbook_and_belong_to_the_student() {
+fn editor_settings_are_where_the_handbook_says_and_belong_to_the_student() {
     const SETTINGS: &str = ".vscode/settings.json";
     let workspace = Workspace::new("--lab kvraft");
-    let block = format!("```json\n{}```", workspace.read(SETTINGS));
-    assert!(workspace.read("book/src/daily-work.md").contains(&block), "{block}");
+    let original = "course/starter/vscode-settings.json";
+    assert!(workspace.read("book/src/editor.md").contains(original));
+    assert_eq!(workspace.read(SETTINGS), fs::read_to_string(repo_root().join(original)).unwrap());
     workspace.write(SETTINGS, "{}");
     workspace.update("");
     assert_eq!(workspace.read(SETTINGS), "{}");

@@ -25,7 +25,7 @@ use tester_core::run::printed::Printed;
 use tester_core::{CoverageMap, Trial, Verdict};
 
 pub(super) const STALE_VIEW_ADVICE: &str = "publish the view before you reply, send, save or \
-                                            apply: see book/src/debugging.md#views-in-an-event-loop";
+                                            apply: see book/src/views.md#views-in-an-event-loop";
 
 /// How a run has ended. A child process sends this to its parent, without the skipped fields.
 #[derive(Clone, Debug, Serialize, Deserialize)]
