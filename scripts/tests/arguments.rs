@@ -34,6 +34,34 @@ fn wrong_argument_is_one_line_that_names_it() {
     }
 }
 
+/// Each year has its own labs and parts, but all workspaces get the same help texts. Only dstest's
+/// example names a part, which it takes from the workspace.
+#[test]
+fn help_names_no_lab_or_part_of_one_year() {
+    let lab = env!("CARGO_BIN_EXE_lab");
+    let subcommands = "status next cluster grep explain play search points submit update";
+    let mut commands = Vec::from_iter(subcommands.split(' ').map(|name| (lab, vec!["help", name])));
+    commands.push((lab, vec!["--help"]));
+    commands.push((env!("CARGO_BIN_EXE_dstest"), vec!["--help"]));
+    commands.push((env!("CARGO_BIN_EXE_dslogs"), vec!["--help"]));
+    let mut mentions = Vec::new();
+    for (program, arguments) in commands {
+        let output = Command::new(program).args(&arguments).output().unwrap();
+        assert!(output.status.success(), "{program} {arguments:?}");
+        let help = String::from_utf8(output.stdout).unwrap();
+        for line in help.lines().filter(|line| !line.starts_with("Example: scripts/dstest ")) {
+            let is_name = |word: &str| {
+                matches!(word.as_bytes(), [.., b'1'..=b'5', b'A'..=b'E'])
+                    || catalog::course::Lab::of(word).is_some()
+            };
+            if line.split(|c: char| !c.is_alphanumeric()).any(is_name) {
+                mentions.push(line.to_owned());
+            }
+        }
+    }
+    assert!(mentions.is_empty(), "{}", mentions.join("\n"));
+}
+
 /// The program `handbook` runs the commands of many examples. The others would change files
 /// outside of the repository, or take too long. This test checks at least their options.
 #[test]

@@ -150,7 +150,7 @@ fn parse_columns(text: &str) -> Result<usize, String> {
 fn after_help() -> String {
     format!(
         "Any word is a topic. The labs use these:\n{}\n\nExamples:\n  \
-         VERBOSE=1 cargo test -p raft initial_election_2A -- --nocapture 2>&1 | dslogs -c 3\n  \
+         VERBOSE=1 cargo test -p LAB TEST -- --nocapture 2>&1 | dslogs -c 3\n  \
          dslogs output.log -c 5 -i TIMR,DROP,LOG2\n  \
          dslogs output.log -j CMIT,PERS --from 1.5 --to 2\n  \
          dslogs output.log -c 5 --time --follow\n  \

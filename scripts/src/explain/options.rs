@@ -7,7 +7,7 @@ use toolbox::shared_options::{Features, parse_seed};
 /// What to explain.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Explain {
-    /// A test, or several of them, with any name that dstest accepts: figure_8_2C, raft:X.
+    /// A test, or several of them, with any name that dstest accepts, such as LAB:X.
     pub(super) test: String,
 
     /// The seed that fails, decimal or with 0x [default: search for one].

@@ -12,7 +12,7 @@ use toolbox::{cargo, root};
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct Options {
-    /// The lab: kvraft, kvraft1 or shardkv.
+    /// The package of a key/value service on Raft.
     lab: String,
 
     /// Use the optimised build, which takes minutes to compile.
@@ -27,11 +27,11 @@ pub(super) struct Options {
 const AFTER_HELP: &str = "\
 Examples:
   Start three servers, and show a prompt:
-    scripts/lab cluster kvraft
+    scripts/lab cluster LAB
   List the commands and their options:
-    scripts/lab cluster kvraft help
+    scripts/lab cluster LAB help
   Check the store while its servers crash:
-    scripts/lab cluster kvraft bench --kills 20";
+    scripts/lab cluster LAB bench --kills 20";
 
 /// Runs the binary. Returns only after an error.
 pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()> {

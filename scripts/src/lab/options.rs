@@ -49,7 +49,7 @@ pub(super) enum Subcommands {
     Points,
     /// Build as the grader will, and write the archive to hand in.
     Submit {
-        /// A part or a lab, such as 2A or raft.
+        /// A part, as `lab status` lists it, or a lab's package.
         part: String,
     },
     /// Take your class's new tests, tools and labs, and keep your code.

@@ -7,7 +7,7 @@ use toolbox::shared_options::parse_seed;
 /// What to play.
 #[derive(Clone, Debug, Default, clap::Args)]
 pub(crate) struct Play {
-    /// A lab with scenarios, such as raft.
+    /// The package of a lab that has the folder `scenarios`.
     pub(crate) lab: String,
 
     /// A file, or the name of one of the lab's scenarios [default: read commands at a prompt, or from the standard input].
@@ -41,7 +41,7 @@ pub(crate) struct Play {
 /// What to search.
 #[derive(Debug, clap::Args)]
 pub(crate) struct Search {
-    /// The lab: raft or paxos.
+    /// The package of your Raft or Paxos.
     pub(crate) lab: String,
 
     /// Give up after this time. Shrinking a failure can take about ten seconds more.
