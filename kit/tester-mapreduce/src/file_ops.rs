@@ -3,6 +3,10 @@
 //!
 //! `glibc.rs` intercepts the operations by replacing C library functions. So `File` remains std's
 //! type, and other crates' file operations are recorded too.
+//!
+//! Without interception, the tests still catch a worker that writes to a file's final name with
+//! `fs::write`, `fs::copy` or an append. They miss one that calls `File::create_new` with that name,
+//! removes a file before it writes it again, or flushes a file after the rename.
 
 #[cfg(all(target_os = "linux", target_env = "gnu", not(target_feature = "crt-static")))]
 mod glibc;

@@ -10,6 +10,14 @@
 //!
 //! A difference must be true, and a usual design must have none: a harmless one would hide the real
 //! one. So a check says nothing if a field's meaning is unclear, or if a step may be hidden.
+//!
+//! The comparison leaves out:
+//!
+//! * timers, next indexes, saves and the applier;
+//! * very long messages, and fields whose names are unlike the paper's;
+//! * a step in which an event loop handles several messages;
+//! * whether a server is too slow, once messages or threads have been delayed;
+//! * all steps after a broken rule, or after the checks of a long run have ended.
 
 mod figure2;
 mod handlers;

@@ -3,6 +3,19 @@
 //! A roster, Gradescope's metadata and `--same` are authoritative. Without a roster, the rest is
 //! guessed from file names, so two uploads share an owner only if every part that may name a person
 //! agrees. A missed match is visible as a second row.
+//!
+//! The latest upload with a grade counts:
+//!
+//! | from | the latest upload |
+//! |---|---|
+//! | Gradescope | is in the newest export, even without a grade |
+//! | Canvas | has the highest number among the copies of one file, such as `lab2.zip` and `lab2-1.zip` |
+//! | Blackboard | has the latest time |
+//! | Moodle | was graded last; with a roster, only if the file names are equal |
+//! | elsewhere | was graded last |
+//!
+//! Canvas's files with different names may be attachments of one attempt. So their order is unknown,
+//! unless only one is marked `LATE`.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
