@@ -93,7 +93,7 @@ need() {
     command -v "$1" >/dev/null || fail "$1 is still missing"
 }
 
-# A test that lacks a program fails with DENY_SKIPS, and otherwise only prints a warning.
+# With DENY_SKIPS, the gate's tests fail if they lack a program. Otherwise they print a warning.
 need_for_tests() {
     need bwrap debian bubblewrap
     export DENY_SKIPS=1

@@ -9,8 +9,9 @@ const KIT_WORKFLOWS: [&str; 3] = [
 ];
 
 /// GitHub's actions, each with its first version for Node 24.
-const MIN_ACTION_VERSIONS: [(&str, u32); 5] = [
+const MIN_ACTION_VERSIONS: [(&str, u32); 6] = [
     ("checkout", 5),
+    ("setup-node", 5),
     ("upload-artifact", 6),
     ("download-artifact", 7),
     ("upload-pages-artifact", 5),
