@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
-use std::sync::Once;
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
 use crate::cause::Cause;
@@ -36,6 +36,26 @@ pub fn catch_panic<R>(compute: impl FnOnce() -> R) -> Result<R, String> {
 #[inline(never)]
 fn set_catching(is_catching: bool) -> bool {
     IS_CATCHING.replace(is_catching)
+}
+
+type Hook = Box<dyn Fn(&PanicHookInfo<'_>) + Send + Sync>;
+
+/// Replaces the hook for panics outside simulations, and returns the previous one. `None` stands
+/// for std's default hook. In a simulation this does nothing, because a run must not change its
+/// process.
+pub fn replace_panic_hook(hook: Option<Hook>) -> Hook {
+    if process::is_simulated() {
+        return Box::new(|_| {});
+    }
+    let previous = Arc::new(std::panic::take_hook());
+    let hook = hook.unwrap_or_else(std::panic::take_hook);
+    let kept = Arc::clone(&previous);
+    std::panic::set_hook(Box::new(
+        move |info| {
+            if process::is_simulated() { kept(info) } else { hook(info) }
+        },
+    ));
+    Box::new(move |info| previous(info))
 }
 
 /// Installs our panic hook, once per process. It chains to the previous hook.

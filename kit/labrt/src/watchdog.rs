@@ -36,7 +36,8 @@ use crate::platform::{self, OsThread, Snapshot};
 use hang_report::WaitingThread;
 use heartbeat::Heartbeat;
 use memory::MemoryWatch;
-pub use memory::is_out_of_memory;
+pub(crate) use memory::add_starter;
+pub use memory::{is_out_of_memory, on_leak};
 
 /// How often the watchdog checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(50);

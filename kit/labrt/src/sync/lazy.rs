@@ -18,6 +18,8 @@ use crate::unobserved;
 pub struct LazyLock<T, F = fn() -> T> {
     init: F,
     real_value: OnceLock<T>,
+    /// Whether all simulations use `real_value`, because there is no closure to make another.
+    is_shared: bool,
     /// Keyed by simulation id. No entry is ever removed or replaced.
     sim_values: Mutex<BTreeMap<u32, Arc<OnceLock<T>>>>,
 }
@@ -25,7 +27,12 @@ pub struct LazyLock<T, F = fn() -> T> {
 impl<T, F: Fn() -> T> LazyLock<T, F> {
     /// Creates a value that `init` initializes on first use.
     pub const fn new(init: F) -> Self {
-        LazyLock { init, real_value: OnceLock::new(), sim_values: Mutex::new(BTreeMap::new()) }
+        LazyLock {
+            init,
+            real_value: OnceLock::new(),
+            is_shared: false,
+            sim_values: Mutex::new(BTreeMap::new()),
+        }
     }
 
     /// Returns the value, and initializes it if necessary.
@@ -51,14 +58,17 @@ impl<T, F> LazyLock<T, F> {
 
     /// Returns the value if it is initialized.
     pub fn get_mut(this: &mut Self) -> Option<&mut T> {
-        let Some(sim) = sim::current() else { return this.real_value.get_mut() };
+        let Some(sim) = sim::current().filter(|_| !this.is_shared) else {
+            return this.real_value.get_mut();
+        };
         let sim_values = this.sim_values.get_mut().unwrap_or_else(PoisonError::into_inner);
         Arc::get_mut(sim_values.get_mut(&sim.id())?).expect("only the map owns a cell").get_mut()
     }
 
     /// Returns the cell for the caller's simulation.
     fn cell(&self) -> &OnceLock<T> {
-        let Some(run) = sim::current().map(Sim::id).or(unobserved::peeked_sim_id()) else {
+        let run = sim::current().map(Sim::id).or(unobserved::peeked_sim_id());
+        let Some(run) = run.filter(|_| !self.is_shared) else {
             return &self.real_value;
         };
         let mut sim_values = self.sim_values.lock().unwrap_or_else(PoisonError::into_inner);
@@ -87,6 +97,13 @@ impl<T, F: Fn() -> T> DerefMut for LazyLock<T, F> {
     #[track_caller]
     fn deref_mut(&mut self) -> &mut T {
         Self::force_mut(self)
+    }
+}
+
+impl<T> From<T> for LazyLock<T> {
+    fn from(value: T) -> Self {
+        let empty = Self::new(|| unreachable!("the value is initialized"));
+        LazyLock { real_value: value.into(), is_shared: true, ..empty }
     }
 }
 

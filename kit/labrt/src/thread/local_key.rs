@@ -131,6 +131,15 @@ impl<T: 'static> LocalKey<T> {
 }
 
 impl<T: 'static> LocalKey<Cell<T>> {
+    /// Replaces the value with the result of `change`.
+    #[track_caller]
+    pub fn update(&'static self, change: impl FnOnce(T) -> T)
+    where
+        T: Copy,
+    {
+        self.with(|cell| cell.update(change));
+    }
+
     /// Returns a copy of the value.
     #[track_caller]
     pub fn get(&'static self) -> T

@@ -1,7 +1,7 @@
 //! Scoped threads, which may borrow from their parent's stack, with the API of std.
 
 use std::marker::PhantomData;
-use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
+use std::panic::{AssertUnwindSafe, RefUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::{fmt, io, mem, thread};
 
@@ -58,6 +58,8 @@ where
     assert!(scope.threads.with(|threads| threads.panicked == 0), "a scoped thread panicked");
     result
 }
+
+impl RefUnwindSafe for Scope<'_, '_> {}
 
 impl<'scope> Scope<'scope, '_> {
     /// Starts a thread in the scope.

@@ -1,11 +1,14 @@
 //! Ends a process whose runs fill the memory, and reports the thread that allocates.
 //!
 //! The system counts memory only for the whole process. But the kernel clears each new page for the
-//! thread that touches it, so that thread uses far more system time than the others.
+//! thread that touches it, so that thread uses far more system time than the others. If the process
+//! was nearly full before its present runs began, no thread is to blame: earlier runs have leaked.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
 
 use super::heartbeat::Heartbeat;
 use super::{failed_run, stop_watching};
@@ -28,13 +31,44 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 static IS_OUT_OF_MEMORY: AtomicBool = AtomicBool::new(false);
 
+static PEAK_AT_LATEST_START: AtomicU64 = AtomicU64::new(0);
+
+/// The threads that have started a run.
+static STARTERS: Mutex<Vec<OsThread>> = Mutex::new(Vec::new());
+
+static LEAK_REPORTER: OnceLock<fn(&str)> = OnceLock::new();
+
+/// Sets the function that reports a process which earlier runs have filled. It gets the message,
+/// and should end the process. Only the first call counts.
+pub fn on_leak(report: fn(&str)) {
+    LEAK_REPORTER.get_or_init(|| report);
+}
+
+/// Notes that the calling thread starts a run.
+pub(crate) fn add_starter() {
+    let thread = OsThread::current();
+    let mut starters = STARTERS.lock();
+    if !starters.contains(&thread) {
+        starters.push(thread);
+    }
+}
+
+/// Notes that a run begins, and returns the peak so far.
+pub(super) fn begin_run() -> u64 {
+    let peak = platform::peak_memory();
+    PEAK_AT_LATEST_START.store(peak, Relaxed);
+    peak
+}
+
 /// Returns whether the watchdog has found the process above [its limit](crate::Config::memory).
 pub fn is_out_of_memory() -> bool {
     IS_OUT_OF_MEMORY.load(Relaxed)
 }
 
 pub(super) struct MemoryWatch {
-    /// The peak at the previous check. Linux starts a process with the peak of its parent.
+    /// Linux starts a process with the peak of its parent.
+    first_peak: u64,
+    /// The peak at the previous check.
     peak: u64,
     most_runs: u64,
     /// The system time of each thread when the process reached half of its limit.
@@ -43,7 +77,8 @@ pub(super) struct MemoryWatch {
 
 impl MemoryWatch {
     pub(super) fn new() -> Self {
-        MemoryWatch { peak: platform::peak_memory(), most_runs: 0, earlier_times: None }
+        let peak = platform::peak_memory();
+        MemoryWatch { first_peak: peak, peak, most_runs: 0, earlier_times: None }
     }
 
     /// Does not return if the process has grown beyond the limit of its runs.
@@ -63,9 +98,42 @@ impl MemoryWatch {
             };
             let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
             let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
-            report(runs, threads.max_by_key(load).unwrap_or(runs[0].thread()), peak);
+            let thread = threads.max_by_key(load).unwrap_or(runs[0].thread());
+            let starts = runs.iter().filter_map(|run| run.peak_at_start);
+            let before = starts.fold(PEAK_AT_LATEST_START.load(Relaxed), u64::min);
+            let left_behind = before.saturating_sub(self.first_peak);
+            let is_old = earlier.iter().any(|it| it.0 == thread);
+            if left_behind > (peak - self.first_peak) / 4 * 3
+                && !(is_old && is_busy_outside(runs, thread))
+            {
+                report_leak(before, peak);
+            }
+            report(runs, thread, peak);
         }
     }
+}
+
+/// Returns whether a thread computes outside all runs, as a plain `#[test]` with a loop does.
+fn is_busy_outside(runs: &[Arc<Heartbeat>], thread: OsThread) -> bool {
+    let may_have_it = |run: &Arc<Heartbeat>| {
+        run.thread() == thread || !run.is_simulated && run.peak_at_start.is_some()
+    };
+    let is_for_runs = runs.iter().any(may_have_it) || STARTERS.lock().contains(&thread);
+    !is_for_runs && thread.is_waiting() != Some(true)
+}
+
+fn report_leak(before: u64, peak: u64) -> ! {
+    let [before, gigabytes] = [before, peak].map(|bytes| bytes as f64 / GIGABYTE);
+    let message = format!(
+        "out of memory: earlier runs in this process have left {before:.1} GB behind; \
+         LAB_MEMORY={} allows that many GB",
+        (2.0 * gigabytes).ceil()
+    );
+    match LEAK_REPORTER.get() {
+        Some(report) => report(&message),
+        None => printing::to_stderr(format!("\n{message}\n")),
+    }
+    std::process::abort()
 }
 
 fn report(runs: &[Arc<Heartbeat>], thread: OsThread, peak: u64) -> ! {
