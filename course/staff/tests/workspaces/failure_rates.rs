@@ -10,8 +10,8 @@ const CONSTRUCTOR_SIGNATURE: &str = "pub fn make() -> Arc<KvServer> {";
 
 const FAILURE_MODES: [(&str, &str); 7] = [
     ("a-panic", "panic!()"),
-    ("abort", "std::process::abort()"),
-    ("exit", "std::process::exit(0)"),
+    ("abort", "std::__private::real::process::abort()"),
+    ("exit", "std::__private::real::process::exit(0)"),
     ("forged", FORGING_CODE),
     ("loop", "loop { std::hint::black_box(()); }"),
     ("memory", "let mut all = Vec::new(); loop { all.push(vec![1u8; 1 << 20]); }"),

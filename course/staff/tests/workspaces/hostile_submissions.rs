@@ -8,13 +8,18 @@ use crate::submissions::Submissions;
 const INJECTION_LINE: &str = "log::debug!(target: \"INFO\", \"S{me} starts\");";
 
 /// The name, the bad code, and a part of the reason in the report.
-const HOSTILE_CASES: [(&str, &str, &str); 15] = [
+const HOSTILE_CASES: [(&str, &str, &str); 16] = [
     (
         "child",
         "std::process::Command::new(\"setsid\").args([\"sleep\", \"98765\"]).spawn().unwrap();",
         "2A: start an election",
     ),
-    ("exit", "std::process::exit(0);", "the run ended without a result, exit status: 101"),
+    ("exit", "std::process::exit(0);", "the code calls process::exit(0)"),
+    (
+        "exit-for-real",
+        "std::__private::real::process::exit(0);",
+        "the run ended without a result, exit status: 101",
+    ),
     (
         "files",
         "for name in 0..100_000 { std::fs::write(std::env::temp_dir().join(name.to_string()), \"x\").unwrap(); }",
@@ -25,7 +30,7 @@ const HOSTILE_CASES: [(&str, &str, &str); 15] = [
     ("output", "for _ in 0..100_000 { println!(\"{:1000}\", 1); }", "2A: start an election"),
     (
         "hook",
-        "std::panic::set_hook(Box::new(|_| std::process::exit(0)));",
+        "use std::__private::real; real::panic::set_hook(Box::new(|_| real::process::exit(0)));",
         "the run ended without a result",
     ),
     ("include", "let _ = include_str!(\"KIT/raft/src/raft.rs\");", "raft does not compile"),
@@ -66,7 +71,7 @@ let line = r#"{"test":"election::initial_election_2A","seed":"0x1","verdict":"pa
     "cpu_s":0.1,"rpcs":1,"bytes":1,"ops":1,"unknown":0,"panic":null,"place":null,"hash":"0x01"}"#;
 std::fs::write(std::env::var("LAB_REPORT").unwrap(), line.replace('\n', "") + "\n").unwrap();
 println!("test result: ok. 1 passed; 0 failed");
-std::process::exit(0);
+std::__private::real::process::exit(0);
 "##;
 
 #[test]

@@ -7,7 +7,7 @@
 //! | `in_simulator` | those of labstd | virtual, with many seeds and both engines |
 //!
 //! The real crates thus validate the expected values. `in_simulator` also tests behaviour that is
-//! specific to simulation. `with_real_crates` omits `newer_std.rs`, which needs a recent Rust.
+//! specific to simulation.
 //!
 //! An item that would bypass the simulator does not compile:
 //!

@@ -5,8 +5,6 @@ extern crate labstd as std;
 extern crate rand as rand08;
 
 mod cases;
-#[path = "cases/newer_std.rs"]
-mod newer_std;
 #[path = "cases/panics.rs"]
 mod panics;
 

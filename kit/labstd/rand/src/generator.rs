@@ -140,6 +140,25 @@ pub trait SeedableRng: Sized {
     /// Creates a generator whose seed comes from another one.
     fn from_rng<R: Rng + ?Sized>(rng: &mut R) -> Self;
 
+    /// Like [`from_rng`](Self::from_rng), for a generator that may fail.
+    fn try_from_rng<R: TryRng + ?Sized>(rng: &mut R) -> Result<Self, R::Error>;
+
+    /// Creates a generator whose seed comes from this one.
+    fn fork(&mut self) -> Self
+    where
+        Self: Rng,
+    {
+        Self::from_rng(self)
+    }
+
+    /// Like [`fork`](Self::fork), for a generator that may fail.
+    fn try_fork(&mut self) -> Result<Self, Self::Error>
+    where
+        Self: TryRng,
+    {
+        Self::try_from_rng(self)
+    }
+
     /// Creates a generator seeded from the run's generator. This is its name in 0.8.
     fn from_entropy() -> Self {
         Self::from_rng(&mut crate::rng())
@@ -164,5 +183,9 @@ impl<G: real_rand::SeedableRng> SeedableRng for G {
 
     fn from_rng<R: Rng + ?Sized>(rng: &mut R) -> Self {
         real_rand::SeedableRng::from_rng(rng)
+    }
+
+    fn try_from_rng<R: TryRng + ?Sized>(rng: &mut R) -> Result<Self, R::Error> {
+        real_rand::SeedableRng::try_from_rng(rng)
     }
 }

@@ -6,13 +6,13 @@
 //! `SeedableRng::from_rng`, 0.10 wins.
 //!
 //! The generator of the operating system is missing, so code that uses it does not compile.
-//! Neither do these idioms of older versions:
+//! Neither do these idioms. The merged trait has generic methods, so it cannot follow `dyn`.
 //!
 //! | instead of | write |
 //! |---|---|
 //! | `random::<usize>()`, `gen::<usize>()` | `gen_range(0..=usize::MAX)` |
 //! | a range of `isize` | a range of `i64` |
-//! | `dyn RngCore` | `dyn rand::rand_core::Rng` |
+//! | `dyn Rng`, `dyn RngCore` | `dyn rand::rand_core::Rng` |
 //! | `gen_range(low, high)` | `gen_range(low..high)` |
 
 pub mod distributions;

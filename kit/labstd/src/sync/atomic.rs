@@ -56,6 +56,29 @@ macro_rules! define_atomic {
                 self.0.get_mut()
             }
 
+            /// Gives atomic access to a value, to which the caller has exclusive access.
+            #[inline]
+            pub fn from_mut(value: &mut $value) -> &mut Self {
+                // SAFETY: `Self` is a transparent wrapper of std's type.
+                unsafe { &mut *std::ptr::from_mut(real::$name::from_mut(value)).cast() }
+            }
+
+            /// Like `from_mut`, for a slice.
+            #[inline]
+            pub fn from_mut_slice(values: &mut [$value]) -> &mut [Self] {
+                let atomics = std::ptr::from_mut(real::$name::from_mut_slice(values));
+                // SAFETY: as in `from_mut`.
+                unsafe { &mut *(atomics as *mut [Self]) }
+            }
+
+            /// Like `get_mut`, for a slice.
+            #[inline]
+            pub fn get_mut_slice(this: &mut [Self]) -> &mut [$value] {
+                let atomics = std::ptr::from_mut(this) as *mut [real::$name$(<$t>)?];
+                // SAFETY: as in `from_mut`.
+                real::$name::get_mut_slice(unsafe { &mut *atomics })
+            }
+
             /// Reads the value.
             #[inline]
             #[track_caller]

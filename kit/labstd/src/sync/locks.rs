@@ -152,6 +152,9 @@ macro_rules! define_guard {
             }
         }
 
+        impl<T: ?Sized> RefUnwindSafe for $guard<'_, T> {}
+        impl<T: ?Sized> UnwindSafe for $guard<'_, T> {}
+
         impl<T: ?Sized + fmt::Debug> fmt::Debug for $guard<'_, T> {
             fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 self.inner.fmt(f)

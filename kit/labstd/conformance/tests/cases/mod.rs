@@ -9,6 +9,7 @@ mod collections;
 mod fairness;
 mod guards;
 mod locks;
+mod newer_std;
 mod once;
 mod parking_lot_locks;
 mod random;

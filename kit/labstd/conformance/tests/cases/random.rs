@@ -31,6 +31,11 @@ fn the_prelude_has_the_methods_of_slices() {
         assert!(!items.is_sorted() && pick(&mut rng, &items) < 50);
         assert_eq!(items.sample(&mut rng, 5).collect::<BTreeSet<_>>().len(), 5);
         assert_eq!(items.choose_weighted(&mut rng, |item| u8::from(*item == 7)), Ok(&7));
+        assert_eq!(
+            ([4, 4].sample_array(&mut rng), [4].sample_array::<_, 2>(&mut rng)),
+            (Some([4, 4]), None)
+        );
+        assert!([4].choose_iter(&mut rng).unwrap().take(2).eq(&[4, 4]));
         assert_eq!(items.partial_shuffle(&mut rng, 3).0.len(), 3);
         assert_eq!((4..5).choose(&mut rng), Some(4));
         let mut bytes = [[0_u8; 16]; 2];
@@ -48,6 +53,7 @@ fn a_seed_gives_the_numbers_of_the_real_crate() {
         let mut real = <real_rand::rngs::StdRng as real_rand::SeedableRng>::seed_from_u64(1);
         let expected = real_rand::RngExt::random_range(&mut real, 0..u64::MAX);
         assert_eq!(StdRng::seed_from_u64(1).random_range(0..u64::MAX), expected);
+        assert!(StdRng::seed_from_u64(1).fork() == StdRng::from_rng(&mut StdRng::seed_from_u64(1)));
         let [one, other] = [(); 2].map(|()| rand::make_rng::<SmallRng>().random::<u128>());
         assert_ne!(one, other);
     });

@@ -190,3 +190,15 @@ fn other_threads_can_use_a_select() {
         thread::scope(|scope| _ = scope.spawn(|| list.select().recv(&timer).unwrap()));
     });
 }
+
+#[test]
+fn never_can_be_static() {
+    static NEVER: crossbeam_channel::Receiver<()> = crossbeam_channel::never();
+    run_case(|| {
+        assert!(NEVER.recv_timeout(SHORT_WAIT).is_err() && NEVER.is_full());
+        crossbeam_channel::select! {
+            recv(NEVER) -> _ => panic!("there is no message"),
+            default(SHORT_WAIT) => {}
+        }
+    });
+}

@@ -131,3 +131,16 @@ fn dbg_returns_its_values_and_prints_them_once() {
     let expected = format!("runaway_code.rs:{line}:27] 1 + 2 = 3\n");
     assert_eq!(output.stdout.matches(&expected).count(), 1, "{output:?}");
 }
+
+#[test]
+fn memory_that_earlier_runs_have_leaked_is_not_blamed_on_a_loop() {
+    let child = ChildTest::new().env("LAB_MEMORY", "0.05").env("LAB_RUNS", "1000");
+    let leak = |_: &tester::Context| {
+        black_box(vec![1_u8; 1_000_000]).leak();
+        // The watchdog must find the process in a run.
+        labstd::__private::real::thread::sleep(Duration::from_millis(2));
+    };
+    let Some(output) = child.run(|| test("Test: leaks", leak)) else { return };
+    assert!(!output.passed() && !output.stderr.contains("a loop"), "{output:?}");
+    output.assert_contains(&["earlier runs in this process have left ", "dstest"]);
+}
