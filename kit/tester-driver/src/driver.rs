@@ -74,8 +74,12 @@ pub(crate) fn run_test(test: &Test, options: &RunOptions, alone: bool) {
     }
     suite::with(|suite| suite.mark_started(&test.name));
     output::print_header(&options.config, test.has_own_processes());
-    crate::report::past_runs::hash_sources();
-    suite::with(|suite| suite.warnings.warn_of_core_atomics(options));
+    // dstest and the grader start too many processes to read the sources in each.
+    if options.report.is_none() {
+        crate::report::past_runs::hash_sources();
+        suite::with(|suite| suite.warnings.warn_of_core_atomics());
+    }
+    labrt::on_leak(report_leak);
     let test = &Test { is_serial: alone, ..test.clone() };
     let _guard = alone.then(|| SERIAL_TESTS.lock());
     let _shared_guard =
@@ -356,4 +360,14 @@ fn stuck_reporter(test: &Test, lines: &Arc<TestLines>) -> StuckReporter {
         write_bundle(&test, &outcome, false);
         early_exit::print_final_output();
     })
+}
+
+/// Ends a process that earlier runs have filled. No seed is to blame, so no result is stored.
+fn report_leak(message: &str) {
+    let _reporting = early_stop::delay_stop();
+    let warning = suite::with(|suite| suite.warnings.leak.clone());
+    let advice = "dstest avoids this, because it starts new processes";
+    let text = format!("{warning}error: {message}\n    {advice}\n");
+    console::print(printing::wrap(&text, printing::columns()));
+    early_exit::end_process(early_exit::FAILURE_STATUS);
 }

@@ -5,9 +5,10 @@
 //! after a build stores their hashes next to that file, and later checks compare them.
 //!
 //! A lab's sources are its Rust files, the files that they include, and its `Cargo.toml`. If Cargo
-//! has missed a change, the tools build again. `cargo test` fails once instead of running the old
-//! code. Before the hashes are stored, it cannot tell a restored file from a `chmod`, so it only
-//! warns, and does not count the result.
+//! has missed a change, the check touches the file, and the tools build again. Under `cargo test`
+//! the process fails instead of running the old code. So does each later process of that build,
+//! which finds the mark `NAME-HASH.missed`. Before the hashes are stored, a `chmod` looks like a
+//! restored file, and has the same effect.
 
 #![expect(clippy::disallowed_methods, reason = "files have real times")]
 
@@ -22,11 +23,11 @@ use super::{dir_entries, hash_of, modified_time, sources};
 /// The source changes that a binary does not include.
 #[derive(Debug, Default, PartialEq)]
 pub struct Changes {
-    /// The files whose change Cargo may have missed. They have now been touched, so the next build
-    /// sees them.
+    /// The files whose change Cargo may have missed. They have now been touched if possible, so the
+    /// next build sees them.
     pub missed: Vec<PathBuf>,
-    /// One of these whose contents are known to differ from what was built.
-    pub stale: Option<PathBuf>,
+    /// Why the binary must not run.
+    pub error: Option<String>,
     /// Whether a source was saved during or after the build.
     pub is_edited: bool,
 }
@@ -79,55 +80,105 @@ fn file_times(files: impl IntoIterator<Item = PathBuf>) -> FileTimes {
 /// Returns the dep-info files of a test binary, and of the programs of these labs.
 fn executable_dep_infos(binary: &Path, labs: &[PathBuf]) -> FileTimes {
     let mut files = dep_info_files(binary.parent().unwrap_or(binary), labs);
-    files.retain(|file| file.with_extension(std::env::consts::EXE_EXTENSION).exists());
+    files.retain(|file| is_executable(file));
     files.push(binary.with_extension("d"));
     file_times(files)
+}
+
+fn is_executable(dep_info: &Path) -> bool {
+    dep_info.with_extension(std::env::consts::EXE_EXTENSION).exists()
+}
+
+/// The outputs of one call of the compiler.
+struct Unit {
+    dep_info: PathBuf,
+    /// When the compiler wrote `dep_info`.
+    read: SystemTime,
+    /// The crate's root comes first.
+    sources: Vec<PathBuf>,
+    changed: Vec<PathBuf>,
+    /// Whether the contents of the changed sources are known to differ.
+    is_certain: bool,
+}
+
+impl Unit {
+    fn read(dep_info: PathBuf, root: &Path) -> Option<Self> {
+        let read = modified_time(&dep_info)?;
+        let text = fs::read_to_string(&dep_info).ok()?;
+        let names = text.lines().filter(|line| !line.starts_with('#'));
+        let names = names.filter_map(|line| line.strip_suffix(':'));
+        let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
+        let (changed, is_certain) = changed_since(&dep_info, read, &sources);
+        Some(Unit { dep_info, read, sources, changed, is_certain })
+    }
+
+    /// Returns whether Cargo will build it again.
+    fn is_dirty(&self) -> bool {
+        self.sources.iter().any(|source| modified_time(source).is_none_or(|time| time > self.read))
+    }
+
+    fn mark(&self) -> PathBuf {
+        self.dep_info.with_extension("missed")
+    }
+
+    /// Makes a source newer than the build, unless it is read-only.
+    fn touch(&self, source: &Path) {
+        // The clock of the file system may be ahead of ours.
+        let time = SystemTime::now().max(self.read + Duration::from_millis(1));
+        let file = File::options().append(true).open(source).or_else(|_| File::open(source));
+        let _ = file.and_then(|it| it.set_modified(time));
+    }
 }
 
 /// Compares a test binary with the labs in these folders of the workspace at `root`.
 pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     let own = binary.with_extension("d");
+    let linked = modified_time(&own);
     let mut dep_infos = vec![own.clone()];
     dep_infos.extend(binary.parent().into_iter().flat_map(|built| dep_info_files(built, labs)));
-    dep_infos.sort_by_cached_key(|dep_info| std::cmp::Reverse(modified_time(dep_info)));
+    let mut units = Vec::from_iter(dep_infos.into_iter().filter_map(|it| Unit::read(it, root)));
+    units.sort_by_key(|unit| std::cmp::Reverse(unit.read));
     let mut changes = Changes::default();
     // A lab has one build per feature set. Cargo has refreshed the one that the binary needs.
     let mut in_newer_build = BTreeSet::new();
-    let mut differing = Vec::new();
-    let mut matching = BTreeSet::new();
-    for dep_info in &dep_infos {
-        let (Some(read), Ok(text)) = (modified_time(dep_info), fs::read_to_string(dep_info)) else {
-            continue;
-        };
-        let names = text.lines().filter(|line| !line.starts_with('#'));
-        let names = names.filter_map(|line| line.strip_suffix(':'));
-        let sources = Vec::from_iter(names.map(|name| root.join(name.replace("\\ ", " "))));
-        let (changed, is_certain) = changed_since(dep_info, read, &sources);
-        // The binary uses one of the builds that are not newer than itself.
-        let may_be_used = modified_time(&own).is_none_or(|linked| read <= linked);
-        if sources.iter().any(|source| modified_time(source).is_none_or(|time| time > read)) {
-            // A list begins with the crate's root. An older build may list a file that is gone.
-            let is_superseded = *dep_info != own && in_newer_build.contains(&sources[0]);
-            let has_edit = changed.iter().any(|source| !in_newer_build.contains(source));
+    let mut missed = Vec::new();
+    for unit in &units {
+        if unit.is_dirty() {
+            // An older build may list a file that is gone.
+            let is_superseded = unit.dep_info != own && in_newer_build.contains(&unit.sources[0]);
+            let has_edit = unit.changed.iter().any(|source| !in_newer_build.contains(source));
             changes.is_edited |= has_edit && !is_superseded;
-        } else {
-            for source in &changed {
-                // The clock of the file system may be ahead of ours.
-                let time = SystemTime::now().max(read + Duration::from_millis(1));
-                let file = File::options().append(true).open(source);
-                let touched =
-                    file.or_else(|_| File::open(source)).and_then(|it| it.set_modified(time));
-                // In a read-only folder, the next build would miss the change again.
-                if is_certain && may_be_used && touched.is_ok() {
-                    differing.push(source.clone());
-                }
-                changes.missed.push(source.clone());
-            }
+        } else if !unit.changed.is_empty() {
+            // The marks come first, because a touched file looks like an edit to other processes.
+            let _ = fs::write(unit.mark(), "\n");
+            missed.push(unit);
         }
-        matching.extend(sources.iter().filter(|it| may_be_used && !changed.contains(it)).cloned());
-        in_newer_build.extend(sources);
+        in_newer_build.extend(&unit.sources);
     }
-    changes.stale = differing.into_iter().find(|source| !matching.contains(source));
+    for unit in &missed {
+        unit.changed.iter().for_each(|source| unit.touch(source));
+        changes.missed.extend_from_slice(&unit.changed);
+    }
+    for unit in &units {
+        let Some(source) = unit.changed.first() else { continue };
+        // A mark counts until Cargo has rebuilt the unit or the binary.
+        let is_marked = missed.iter().any(|it| it.dep_info == unit.dep_info)
+            || modified_time(&unit.mark()) >= linked.max(Some(unit.read));
+        // The binary uses no library that is newer than itself.
+        let may_be_used = linked.is_none_or(|it| unit.read <= it) || is_executable(&unit.dep_info);
+        if !is_marked || !may_be_used || !(unit.is_certain || unit.is_dirty()) {
+            continue;
+        }
+        let has = if unit.is_certain { "has" } else { "may have" };
+        let name = printing::escaped_name(source.strip_prefix(root).unwrap_or(source));
+        let advice = if unit.is_dirty() { "test again" } else { "run `cargo clean`" };
+        changes.error = Some(format!("Cargo {has} missed a change of {name}: {advice}"));
+        // If the binary does not use this unit after all, nothing else would rebuild it.
+        if let Some(own) = units.iter().find(|it| it.dep_info == own && unit.is_dirty()) {
+            own.sources.iter().take(1).for_each(|crate_root| own.touch(crate_root));
+        }
+        break;
+    }
     changes
 }
 
@@ -259,16 +310,21 @@ mod tests {
     }
 
     #[test]
-    fn an_older_build_with_other_features_makes_no_binary_stale() {
+    fn a_build_with_other_features_fails_a_binary_only_until_that_is_rebuilt() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
-        let check = || check(&root.join("kv-1"), root, &[root.join("raft")]);
-        for (text, seconds) in [("first", 20), ("restored", 30)] {
-            write(&root.join("lib.rs"), text, 10);
-            write(&root.join(format!("raft-{seconds}.d")), "lib.rs:\n", seconds);
-            write(&root.join(format!("libraft-{seconds}.rlib")), "", seconds);
-            assert_eq!(check().stale, None, "{text}");
-        }
+        let check = || check(&root.join("kv-1"), root, &[root.join("raft")]).error;
+        write(&root.join("main.rs"), "", 10);
+        write(&root.join("other.rs"), "first", 10);
+        write(&root.join("raft-2.d"), "other.rs:\n", 20);
+        write(&root.join("libraft-2.rlib"), "", 20);
+        write(&root.join("kv-1.d"), "main.rs:\n", 30);
+        assert_eq!(check(), None);
+        write(&root.join("other.rs"), "restored", 10);
+        assert!(check().is_some());
+        assert!(modified_time(&root.join("main.rs")) > modified_time(&root.join("kv-1.d")));
+        write(&root.join("kv-1.d"), "main.rs:\n", 1 << 33);
+        assert_eq!(check(), None);
     }
 
     #[test]
@@ -297,9 +353,11 @@ mod tests {
                     build(30);
                 }
                 write(&source, "backup", 5);
-                let Changes { missed, stale, .. } = check();
-                assert_eq!(missed, std::slice::from_ref(&source));
-                assert_eq!(stale, has_hashes.then(|| source.clone()));
+                let has = if has_hashes { "has" } else { "may have" };
+                let error = Some(format!("Cargo {has} missed a change of my lib.rs: test again"));
+                let missed = vec![source.clone()];
+                assert_eq!(check(), Changes { missed, error: error.clone(), is_edited: false });
+                assert_eq!(check().error, error, "a later process of this build");
                 assert!(modified_time(&source) > modified_time(&outputs.join("my_raft-1.d")));
             }
             write(&source, "from the future", 1 << 33);

@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use record::name::{TORTURE, leaf};
-use record::scenario::{EXTENSION, OWN_FOLDER, PLAYER};
+use record::scenario::{PLAYER, is_saved};
 
 use crate::program::early_exit;
 use crate::program::invocation::{Invocation, invocation, list_tests};
@@ -35,6 +35,10 @@ fn before_main() {
     if std::env::args_os().next().is_some() {
         skip_binary::exit_if_no_match();
         restart_if_rewritten();
+        crate::report::past_runs::check_workspace();
+        if std::env::var_os(record::line::LINT_VAR).is_some() {
+            super::suite::with(|suite| suite.warnings.warn_of_core_atomics());
+        }
         super::own_tests::watch();
     }
     // SAFETY: `print_hint_at_exit` does not unwind, and the process never unloads its code.
@@ -70,14 +74,15 @@ extern "C" fn print_hint_at_exit() {
         return;
     };
     let mut tests = lab_tests();
-    let is_elsewhere = !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter);
-    if tests.iter().any(|test| test.contains(filter)) || is_elsewhere {
+    if tests.iter().any(|test| test.contains(filter)) {
         return;
     }
-    let is_saved = Path::new(OWN_FOLDER).join(filter).with_extension(EXTENSION).is_file();
-    if is_saved && tests.iter().any(|test| leaf(test) == PLAYER) {
+    if is_saved(Path::new(""), filter) && tests.iter().any(|test| leaf(test) == PLAYER) {
         let hint = format!("`cargo test -p {package} {PLAYER}` plays your scenarios");
         return printing::to_stderr(format!("{package}: no test matches {filter}; {hint}\n"));
+    }
+    if !filter.contains(PATTERN_SIGNS) && is_in_another_binary(filter) {
+        return;
     }
     tests.extend(tests_of_other_binaries(Path::new("tests"), package, &tests));
     if let Some(hint) = pattern_hint(package, filter, &tests).or_else(|| hint(filter, &tests)) {
@@ -129,11 +134,10 @@ fn read_sources(path: &Path) -> Vec<String> {
 /// Whether the name occurs in the package's sources, and so may be a test in a different binary,
 /// such as a unit test. Tags and Go names do not count, because they occur there anyway.
 fn is_in_another_binary(filter: &str) -> bool {
-    let name = leaf(filter);
+    let name = leaf(filter.trim_end_matches(':'));
     let is_in = |folder| read_sources(Path::new(folder)).iter().any(|text| text.contains(name));
-    !is_part_tag(&name.to_uppercase())
-        && !go_names::is_go_name(name)
-        && (is_in("src") || is_in("tests"))
+    let is_common = is_part_tag(&name.to_uppercase()) || go_names::is_go_name(name);
+    (!is_common || filter.ends_with(':')) && (is_in("src") || is_in("tests"))
 }
 
 /// Returns the tests in a lab's other binaries, such as its memory tests: the words in their
@@ -201,11 +205,12 @@ fn hint(filter: &str, tests: &[String]) -> Option<String> {
             "the years of the course number the labs differently{meant}. This lab has {all_tags}"
         ));
     }
+    let wanted = go_names::normalize(filter);
     let meant = go_names::matching_tests(filter, tests);
-    if !meant.is_empty() {
+    // Every name begins with the empty name that `log::` has.
+    if !meant.is_empty() && !wanted.is_empty() {
         return Some(format!("did you mean {}?", go_names::cargo_filter(&meant, tests)));
     }
-    let wanted = go_names::normalize(filter);
     let similarity = |test: &str| {
         let without_tag = test.rsplit_once('_').map_or("", |(name, _)| name);
         let to = |name| strsim::normalized_levenshtein(&go_names::normalize(name), &wanted);
@@ -236,6 +241,7 @@ mod tests {
             ("3B", "3B may be 2B here. This lab has 2A, 2B, X"),
             ("basic_agreement", "did you mean agreement::basic_agree_2B?"),
             ("election::initial_election_2a", "did you mean election::initial_election_2A?"),
+            ("log::", "the tests of this lab end with 2A, 2B, X"),
             ("snapshots", "the tests of this lab end with 2A, 2B, X"),
         ];
         for (filter, part) in part_of_hint {
@@ -308,7 +314,7 @@ mod tests {
     #[test]
     fn go_name_in_sources_is_not_a_test() {
         // Both words are in this file.
-        assert!(is_in_another_binary("partition"));
+        assert!(is_in_another_binary("partition") && is_in_another_binary("partition::"));
         assert!(!is_in_another_binary("Partition"));
     }
 

@@ -14,6 +14,7 @@ use labrt::{Clock, Config, Failure};
 use real_lazy_static::lazy_static;
 use record::batch::{self, Batch, OF_SEEDS, OF_TESTER};
 use record::code::{Code, Present, built};
+use record::line::BUILD_CHECKED_VAR;
 use record::warning::WarnedRuns;
 
 use crate::program::early_exit;
@@ -23,7 +24,7 @@ use crate::report::diagnosis;
 use crate::report::outcome::{FailedRun, Outcome};
 use tester_core::run::console;
 use tester_core::run::locks::Shared;
-use tester_core::run::options::RunOptions;
+use tester_core::run::options::{RunOptions, workspace_file};
 
 /// The sums of the batches that have not ended, by the path of their test.
 static BATCH_TOTALS: Shared<BTreeMap<String, BatchTotals>> = Shared::new(BTreeMap::new());
@@ -68,11 +69,19 @@ struct Build {
 }
 
 /// Hashes the sources before the first run. Later, they may be newer than this binary. Ends the
-/// process if Cargo has missed a change. The tools, which read `LAB_REPORT`, check this themselves.
+/// process if Cargo has missed a change.
 pub(crate) fn hash_sources() {
-    if RunOptions::from_env().report.is_none() {
-        real_lazy_static::initialize(&TIMESTAMPS);
-        real_lazy_static::initialize(&SOURCE_HASHES);
+    real_lazy_static::initialize(&TIMESTAMPS);
+    real_lazy_static::initialize(&SOURCE_HASHES);
+}
+
+/// Calls [`hash_sources`] before `main`, so that a student's plain `#[test]` is covered too.
+pub(crate) fn check_workspace() {
+    let is_checked = std::env::var_os(BUILD_CHECKED_VAR).is_some();
+    if !is_checked && !invocation().has_any(&["--list"]) && workspace_file().is_some() {
+        hash_sources();
+        // SAFETY: before `main`, the process has only one thread.
+        unsafe { std::env::set_var(BUILD_CHECKED_VAR, "1") };
     }
 }
 
@@ -182,17 +191,15 @@ impl Build {
     fn source_hashes(&self) -> Code {
         let code = Present::at(&self.workspace).code(&self.lab_dirs);
         let changes = built::check(&self.binary, &self.workspace, &self.lab_dirs);
-        let name = |file: &Path| {
-            printing::escaped_name(file.strip_prefix(&self.workspace).unwrap_or(file)).to_string()
-        };
-        if let Some(file) = changes.stale.as_deref().map(name) {
-            console::print(format!("error: Cargo has missed a change of {file}: test again\n"));
+        if let Some(error) = &changes.error {
+            console::print(format!("error: {error}\n"));
             early_exit::end_process(early_exit::FAILURE_STATUS);
         }
-        if let Some(file) = changes.missed.first().map(|file| name(file)) {
+        if let Some(file) = changes.missed.first() {
+            let file = printing::escaped_name(file.strip_prefix(&self.workspace).unwrap_or(file));
             console::print_wrapped(format!(
                 "warning: Cargo may have missed a change of {file}, which is older than the build. \
-                 These tests may run your earlier code, and do not count: run them again.\n"
+                 These tests may run your earlier code, and do not count: run `cargo clean`.\n"
             ));
         }
         if changes == built::Changes::default() { code } else { Code::default() }

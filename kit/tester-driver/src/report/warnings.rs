@@ -8,7 +8,6 @@ use crate::report::layout::{Layout, Style};
 use crate::report::outcome::Outcome;
 use tester_core::run::console;
 use tester_core::run::context::Context;
-use tester_core::run::options::RunOptions;
 use tester_core::run::output::Warning;
 use tester_core::run::sampler::StateForm;
 
@@ -17,6 +16,8 @@ use tester_core::run::sampler::StateForm;
 pub(crate) struct Warnings {
     shown_subjects: BTreeSet<String>,
     broken_rules: Vec<WarnedRuns>,
+    /// The warning about a server that was not freed, if there was one.
+    pub(crate) leak: String,
 }
 
 impl Warnings {
@@ -29,10 +30,9 @@ impl Warnings {
         self.shown_subjects.contains(subject)
     }
 
-    /// Warns about atomics that bypass the simulator, before the first run of the process. dstest
-    /// and the grader, which set `LAB_REPORT`, start too many processes to read the sources in each.
-    pub(crate) fn warn_of_core_atomics(&mut self, options: &RunOptions) {
-        if options.report.is_some() || !self.is_new("core's atomics") {
+    /// Warns once about atomics that bypass the simulator.
+    pub(crate) fn warn_of_core_atomics(&mut self) {
+        if !self.is_new("core's atomics") {
             return;
         }
         let lints = slips::core_atomics();
@@ -57,6 +57,9 @@ impl Warnings {
         for warning in &outcome.run().warnings {
             if in_report.as_ref() == Some(&warning.subject) || !self.is_new(&warning.subject) {
                 continue;
+            }
+            if warning.subject == Warning::LEAK_SUBJECT {
+                self.leak = format!("warning: {}\n", warning.text.replace('\n', "\n    "));
             }
             let (first, rest) = warning.text.split_once('\n').unwrap_or((&warning.text, ""));
             text.line(Style::Plain, &format!("warning: {first}"));

@@ -117,6 +117,9 @@ impl<L: Lab> Playback<L> {
         observer.begin_line(script, line);
         // If this line gets the first frames and never ends, there is still a picture.
         observer.frames.capture_first(lab.stage());
+        if let Some(error) = &line.error {
+            lab.stage().fail(tester_core::finding!(Assertion), error);
+        }
         if let Some(warning) = &line.warning {
             lab.stage().print(&format!("warning: {warning}"));
             observer.frames.add_warning(warning);

@@ -36,17 +36,21 @@ pub(super) struct Line {
     pub(super) arguments: Arguments,
     /// Why the line may not check what its author means.
     pub(super) warning: Option<String>,
+    /// Why the line is a check that must fail.
+    pub(super) error: Option<String>,
     /// The comment at its end. If an `expect` of a supplied test fails, this is the report's hint.
     pub(super) comment: Option<String>,
 }
 
 impl Line {
-    /// Returns its words if its command begins with `defining_verb`, perhaps after `try`.
+    /// Returns whether its command begins with `verb`, perhaps after `try`.
+    fn has_verb(&self, verb: &str) -> bool {
+        let first = self.text.split(' ').find(|word| !word.eq_ignore_ascii_case("try"));
+        first.is_some_and(|first| first.eq_ignore_ascii_case(verb))
+    }
+
     fn defined_words(&self, defining_verb: &str) -> &[String] {
-        match self.text.split(' ').find(|word| !word.eq_ignore_ascii_case("try")) {
-            Some(first) if first.eq_ignore_ascii_case(defining_verb) => &self.arguments.words,
-            _ => &[],
-        }
+        if self.has_verb(defining_verb) { &self.arguments.words } else { &[] }
     }
 }
 
@@ -78,7 +82,7 @@ impl Script {
     }
 
     /// Rejects words that no `defining_verb` introduces, because asserting their absence could
-    /// never fail. A file that may predate this check gets only a warning, so that it still runs.
+    /// never fail. A file that may predate this check still plays, and fails at such an `expect`.
     pub(super) fn check_undefined_words(
         &mut self,
         defining_verb: &str,
@@ -99,6 +103,7 @@ impl Script {
                 if !may_be_old {
                     return Err(Invalid { line: line.number, message });
                 }
+                line.error = line.has_verb("expect").then(|| message.clone());
                 line.warning = Some(message);
             } else if let Some(word) =
                 line.arguments.words.iter().find(|word| !all[..so_far].contains(word))
@@ -135,8 +140,15 @@ impl Script {
                 return Err(format!("a cluster has 1 to {MAX_SERVERS} servers"));
             }
             (SERVERS_PATTERN, None) | (_, Some(_)) => {
-                let line =
-                    Line { number, text, command_index, arguments, warning: None, comment: None };
+                let line = Line {
+                    number,
+                    text,
+                    command_index,
+                    arguments,
+                    warning: None,
+                    error: None,
+                    comment: None,
+                };
                 self.lines.push(line);
             }
             (_, None) => return Err("start the cluster first, for example with `servers 3`".into()),

@@ -35,9 +35,11 @@ fn a_restored_file_fails_the_tests_and_gets_a_new_time() {
     restore("built");
     assert_eq!(run().0, Some(0), "the contents are the same");
     restore("backup");
-    let (status, text) = run();
-    assert!(text.ends_with("error: Cargo has missed a change of lib.rs: test again\n"), "{text}");
-    assert_eq!(status, Some(101));
+    for process in 0..2 {
+        let (status, text) = run();
+        let error = "error: Cargo has missed a change of lib.rs: test again\n";
+        assert!(text.ends_with(error) && status == Some(101), "process {process}: {text}");
+    }
     let [source, built] = [source, dep_info].map(|it| it.metadata().unwrap().modified().unwrap());
     assert!(source > built);
 }
