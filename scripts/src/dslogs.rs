@@ -212,7 +212,7 @@ fn print_log(args: &Args, mut input: Input, bundle: Option<&Bundle>) -> Result<(
     print_header(bundle, &mut printer).map_err(Error::Output)?;
     let hides_details = args.hides_details(io::stdout().is_terminal());
     let (mut text, mut hidden) = (Vec::new(), 0);
-    let mut monitor = FilterMonitor::new(&filter);
+    let mut monitor = FilterMonitor::new(&filter, args.columns.is_some());
     loop {
         // Before waiting for more lines, show the lines that were read.
         if input.may_block() {

@@ -29,6 +29,11 @@ impl Filter {
             && self.in_time_range(timestamp)
     }
 
+    fn can_hide(&self) -> bool {
+        let has_topics = !self.include.is_empty() || !self.exclude.is_empty();
+        has_topics || self.from != Timestamp::START || self.to != Timestamp::END
+    }
+
     pub(crate) fn in_time_range(&self, timestamp: Timestamp) -> bool {
         (self.from..=self.to).contains(&timestamp)
     }
@@ -39,19 +44,33 @@ pub(crate) struct FilterMonitor<'a> {
     filter: &'a Filter,
     /// The filter's custom topics that no line has had yet. They may be typos.
     unseen_topics: Vec<Topic>,
+    has_columns: bool,
     has_debug_lines: bool,
+    has_servers: bool,
     shows_debug_lines: bool,
+    unread_lines: u64,
 }
 
 impl<'a> FilterMonitor<'a> {
-    pub(crate) fn new(filter: &'a Filter) -> Self {
+    pub(crate) fn new(filter: &'a Filter, has_columns: bool) -> Self {
         let mut unseen_topics = [&filter.include[..], &filter.exclude].concat();
         unseen_topics.retain(|topic| !topic.is_standard());
-        FilterMonitor { filter, unseen_topics, has_debug_lines: false, shows_debug_lines: false }
+        FilterMonitor {
+            filter,
+            unseen_topics,
+            has_columns,
+            has_debug_lines: false,
+            has_servers: false,
+            shows_debug_lines: false,
+            unread_lines: 0,
+        }
     }
 
     pub(crate) fn observe(&mut self, line: &Line<'_>) {
+        self.unread_lines +=
+            u64::from(matches!(line, Line::Other(text) if !text.trim_ascii().is_empty()));
         let Line::Debug(line) = line else { return };
+        self.has_servers |= line.peer.is_some();
         self.unseen_topics.retain(|topic| *topic != line.topic);
         self.has_debug_lines = true;
         self.shows_debug_lines |= self.filter.accepts(line.topic, line.time);
@@ -64,13 +83,21 @@ impl<'a> FilterMonitor<'a> {
                         and `-- --nocapture`, and write `2>&1` before a pipe";
             return if is_bundle { Vec::new() } else { vec![what.to_owned()] };
         }
-        if !self.shows_debug_lines && self.unseen_topics.is_empty() {
-            return vec!["the filter hides all debug lines".to_owned()];
+        let unseen = self.unseen_topics.iter();
+        let mut warnings =
+            Vec::from_iter(unseen.map(|topic| format!("no line has the topic {}", topic.name())));
+        if !self.shows_debug_lines && warnings.is_empty() {
+            warnings.push("the filter hides all debug lines".to_owned());
         }
-        self.unseen_topics
-            .iter()
-            .map(|topic| format!("no line has the topic {}", topic.name()))
-            .collect()
+        if self.has_columns && !self.has_servers {
+            warnings.push("no message begins with a server, such as `S1`".to_owned());
+        }
+        if self.unread_lines > 0 && (self.has_columns || self.filter.can_hide()) {
+            let lines = if self.unread_lines == 1 { "line" } else { "lines" };
+            let count = self.unread_lines;
+            warnings.push(format!("cannot read {count} {lines} as `012345 VOTE S1 text`"));
+        }
+        warnings
     }
 }
 

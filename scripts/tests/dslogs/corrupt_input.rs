@@ -41,7 +41,9 @@ fn a_damaged_bundle_is_shown_or_refused_in_one_line() {
         for [option, value] in exports.into_iter().chain([["-c", "3"], ["--command", "1"]]) {
             let output = run_with_input(&[copy.path().to_str().unwrap(), option, value], "");
             let error = String::from_utf8_lossy(&output.stderr);
-            let ended = (output.status.code(), error.lines().count());
+            let about_form = ["warning: cannot read ", "warning: no message begins with a server"];
+            let lines = error.lines().filter(|line| !about_form.iter().any(|it| line.contains(it)));
+            let ended = (output.status.code(), lines.count());
             assert!(matches!(ended, (Some(0), 0) | (Some(2), 1)), "seed {seed}, {value}: {error}");
             shown += usize::from(output.status.success());
         }

@@ -40,7 +40,7 @@ fn a_log_without_debug_lines_gets_a_hint() {
         );
     }
     let warning = utf8(run_with_input(&["-j", "SNAP"], LOG).stderr);
-    assert_eq!(warning, "dslogs: warning: the filter hides all debug lines\n");
+    assert!(warning.starts_with("dslogs: warning: the filter hides all debug lines\n"));
 }
 
 #[test]

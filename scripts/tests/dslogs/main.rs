@@ -52,7 +52,11 @@ fn run_with_input(args: &[&str], input: impl AsRef<[u8]>) -> Output {
 /// Returns what the program prints for a valid input.
 fn stdout_of(args: &[&str], input: impl AsRef<[u8]>) -> String {
     let output = run_with_input(args, input);
-    assert_eq!(utf8(output.stderr), "");
+    let warnings = utf8(output.stderr);
+    assert!(
+        warnings.lines().all(|it| it.starts_with("dslogs: warning: cannot read ")),
+        "{warnings}"
+    );
     assert_eq!(output.status.code(), Some(0));
     utf8(output.stdout)
 }
@@ -165,7 +169,7 @@ fn times_are_given_in_seconds_or_digits() {
     assert_eq!(times(&["--to", "0.1s"]), ["0.0000"; 3]);
     let late = run_with_input(&["--from", "5"], LOG);
     assert!(!utf8(late.stdout).contains("s PERS"));
-    assert_eq!(utf8(late.stderr), "dslogs: warning: the filter hides all debug lines\n");
+    assert!(utf8(late.stderr).starts_with("dslogs: warning: the filter hides all debug lines\n"));
 }
 
 #[test]
@@ -197,6 +201,18 @@ fn a_log_may_have_topics_of_its_own() {
     assert_eq!(stdout_of(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
     let mistyped = run_with_input(&["-j", "ELEC,VOET,SNAP"], log);
     assert_eq!(utf8(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
+}
+
+#[test]
+fn filters_and_columns_say_what_they_cannot_read() {
+    let log = "000100 INFO p0 starts\n\n000200 [Vote(1)] p1 votes\n000300 [Vote(1)] p2 votes\n";
+    let unread = "dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`\n";
+    let no_server = "dslogs: warning: no message begins with a server, such as `S1`\n";
+    let warnings = |args| utf8(run_with_input(args, log).stderr);
+    assert_eq!(warnings(&[]), "");
+    assert_eq!(warnings(&["-i", "VOTE"]), unread);
+    assert_eq!(warnings(&["--to", "1"]), unread);
+    assert_eq!(warnings(&["-c", "3"]), [no_server, unread].concat());
 }
 
 #[test]
