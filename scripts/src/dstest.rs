@@ -139,12 +139,14 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     let manifest = (!is_here).then_some(&workspace.manifest);
     let replay = replay::CommandBuilder::new(options.clock(), &workspace, manifest, variable)
         .with_processes(options.processes);
+    print_source_warnings(&tests);
     print_batch_header(options, &tests);
     let batch = Batch::new(options, &tests, &runner, &replay, LogFolder::new(output), colours);
     let (results, fatal_error) = batch.run(&first_seeds(options, &tests));
+    let mut stored = Ok(());
     if options.clock() == Clock::Virtual {
         let (root, target) = (&metadata.workspace_root, &metadata.target_directory);
-        store::save(root, target, began, &tests, &results, None, false);
+        stored = store::save(root, target, began, &tests, &results, None, false);
     }
     print_results(&results, options.timing, options.coverage, colours);
     let present = Present::at(&metadata.workspace_root);
@@ -154,7 +156,7 @@ fn run(options: &Options, colours: Colours) -> Result<ExitCode> {
     let status = finish(&results, &files, stop.interrupted());
     match fatal_error {
         Some(error) => bail!("cannot run a test: {error}"),
-        None => status,
+        None => stored.map_err(Into::into).and(status),
     }
 }
 
@@ -179,6 +181,19 @@ fn first_seeds(options: &Options, tests: &[Test]) -> Vec<u64> {
     // `RandomState` has random keys, so the hash of an empty input is a random number.
     let random = || RandomState::new().build_hasher().finish();
     tests.iter().map(|_| options.seed_start.unwrap_or_else(random)).collect()
+}
+
+/// Prints the warnings about the sources, which the processes of a batch have no time to read.
+fn print_source_warnings(tests: &[Test]) {
+    let mut shown = Vec::new();
+    for of_binary in tests.chunk_by(|one, next| one.binary == next.binary) {
+        for line in of_binary[0].source_warnings().lines().map(str::to_owned) {
+            if !shown.contains(&line) {
+                printing::error_line!("{line}");
+                shown.push(line);
+            }
+        }
+    }
 }
 
 fn print_batch_header(options: &Options, tests: &[Test]) {

@@ -30,6 +30,9 @@ const MIN_CPU_SECONDS_FOR_RELEASE: f64 = 16.0 * 60.0;
 /// A test's mean time counts after this much CPU time, because a process's first run is slow.
 const WARM_UP_SECONDS: f64 = 0.25;
 
+/// All kinds of failure together get this many times the logs of one kind.
+const MAX_FULL_KINDS: u64 = 5;
+
 /// The state that the workers share.
 #[derive(Debug)]
 pub(crate) struct Batch<'a> {
@@ -55,6 +58,8 @@ struct State {
     runs_left: u64,
     /// Only the first failures with each signature keep their logs.
     failure_counts: BTreeMap<FailureSignature, u64>,
+    /// The failures that were within the limit of their kind.
+    wanted_logs: u64,
     /// The kinds of failure that are only counted, by test and by their signature without a replay.
     counted_kinds: BTreeMap<(usize, FailureSignature), FailureSignature>,
     may_suggest_release: bool,
@@ -100,6 +105,7 @@ impl<'a> Batch<'a> {
             results,
             runs_left: 0,
             failure_counts: BTreeMap::new(),
+            wanted_logs: 0,
             counted_kinds: BTreeMap::new(),
             may_suggest_release: !options.release
                 && !options.dev
@@ -291,9 +297,17 @@ impl<'a> Batch<'a> {
             failed = self.replay.failure_record(tested, run.clone());
         }
         let kind = failed.signature();
+        let max_logs = self.options.max_logs().unwrap_or(u64::MAX);
+        let mut state = self.state();
         let count =
-            *self.state().failure_counts.entry(kind.clone()).and_modify(|it| *it += 1).or_insert(1);
-        let surplus = count.saturating_sub(self.options.max_logs().unwrap_or(u64::MAX));
+            *state.failure_counts.entry(kind.clone()).and_modify(|it| *it += 1).or_insert(1);
+        let (surplus, scope) = if count > max_logs {
+            (count - max_logs, "of this kind")
+        } else {
+            state.wanted_logs += 1;
+            (state.wanted_logs.saturating_sub(max_logs.saturating_mul(MAX_FULL_KINDS)), "in all")
+        };
+        drop(state);
         let title = format!("Failed test {}", self.colours.red(&self.labels[test]));
         if surplus == 0 {
             let log = self.folder.log_path(tested.name(), number);
@@ -301,7 +315,7 @@ impl<'a> Batch<'a> {
             self.progress.print_line(&format!("{title} - {lines}"));
         } else if surplus == 1 {
             self.progress.print_line(&format!(
-                "{title} - no log\n    {}\n    dstest has enough logs of this kind (--keep), and \
+                "{title} - no log\n    {}\n    dstest has enough logs {scope} (--keep), and \
                  only counts the others",
                 escaped(&failed.headline())
             ));

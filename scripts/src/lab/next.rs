@@ -7,7 +7,7 @@ use std::path::Path;
 use std::thread;
 use std::time::{Duration, SystemTime};
 
-use anyhow::{Context, Error, Result, anyhow};
+use anyhow::{Context, Error, Result, bail};
 use indicatif::ProgressBar;
 use printing::{error_line, escaped_lines, escaped_name};
 use record::FailureKind;
@@ -19,7 +19,7 @@ use toolbox::runner::results::Results;
 use toolbox::runner::stop::StopFlag;
 use toolbox::runner::workspace::{Test, Workspace};
 use toolbox::runner::{Clock, RunMode, Runner, Seeds, replay};
-use toolbox::{root, stdout};
+use toolbox::{files, root, stdout};
 
 use super::Exit;
 use super::progress::{Progress, Step, UnprovenFix};
@@ -51,6 +51,7 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
                     round.run(&[])?;
                 }
                 Ok(false) => {}
+                Err(error) if is_fault_of_machine(&error) => return Err(error),
                 Err(error) => {
                     error_line!("warning: {error:#}");
                 }
@@ -63,6 +64,11 @@ pub(super) fn run(watching: bool, skips: bool) -> Result<Exit> {
     }
     stdout::print(TestRound::new(&root, &folders, stop.clone(), false)?.run(&[])?)?;
     Ok(if stop.interrupted() { Exit::Incomplete } else { Exit::Done })
+}
+
+/// Returns whether the system has refused something, such as a write. No edit would help then.
+fn is_fault_of_machine(error: &Error) -> bool {
+    error.downcast_ref::<io::Error>().is_some_and(|it| it.kind() != io::ErrorKind::Other)
 }
 
 /// Reruns the tests after each save, until Ctrl-C or until stdout is closed.
@@ -92,13 +98,19 @@ fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFl
                 }
                 stop.end_batch();
             });
-            let text = round.run(&first).unwrap_or_else(|error| format!("error: {error:#}\n"));
+            let text = match round.run(&first) {
+                Err(error) if is_fault_of_machine(&error) => {
+                    stop.end_batch();
+                    return Err(error);
+                }
+                result => result.unwrap_or_else(|error| format!("error: {error:#}\n")),
+            };
             if stop.is_requested() {
-                return Ok(());
+                return Ok(Ok(()));
             }
             let written = writeln!(io::stdout(), "{text}waiting for a save; Ctrl-C ends");
-            written.inspect_err(|_| stop.end_batch())
-        });
+            Ok(written.inspect_err(|_| stop.end_batch()))
+        })?;
         if written.is_err() {
             return printing::data_written(written).map_err(Error::msg);
         }
@@ -155,7 +167,7 @@ impl<'a> TestRound<'a> {
                 Ok(true) => {}
                 Ok(false) => break,
                 // The compiler's message is the next step.
-                Err(error) if self.watching => return Err(error),
+                Err(error) if self.watching || is_fault_of_machine(&error) => return Err(error),
                 Err(error) => {
                     error_line!("warning: {error:#}");
                     break;
@@ -231,7 +243,7 @@ impl<'a> TestRound<'a> {
             self.tried.insert((package.to_owned(), history.name.clone(), 1));
             let mut batch = self.new_batch(package, history)?;
             have_passed &= self.run_seeds(&mut batch, 1)?;
-            self.save(&batch, false);
+            self.save(&batch, false)?;
         }
         if have_passed {
             error_line!("{package}: {} passed", pluralize(tests.len() as u64, kind));
@@ -248,7 +260,7 @@ impl<'a> TestRound<'a> {
         for fix in fixes {
             let mut batch = self.new_batch(fix.package, fix.test)?;
             if !self.run_seeds(&mut batch, 1)? {
-                self.save(&batch, false);
+                self.save(&batch, false)?;
                 return Ok(false);
             }
             batches.push(batch);
@@ -257,7 +269,7 @@ impl<'a> TestRound<'a> {
             fixes.iter().zip(batches)
         {
             let has_passed = self.run_seeds(&mut batch, seeds - 1)?;
-            self.save(&batch, has_passed && *seeds < open_failure.seeds);
+            self.save(&batch, has_passed && *seeds < open_failure.seeds)?;
             if !has_passed {
                 return Ok(false);
             }
@@ -273,9 +285,11 @@ impl<'a> TestRound<'a> {
         if !self.built_tests.contains_key(package) {
             let mut labs = workspace.labs()?;
             labs.retain(|lab| lab.package == package);
-            let built_tests = workspace
-                .copied_tests(&labs, Default::default)
-                .map_err(|_| anyhow!("cannot build {package}"))?;
+            let Ok(built_tests) = workspace.copied_tests(&labs, Default::default) else {
+                // A build or a copy also fails in a full folder.
+                files::check_space(&self.folders.target_directory)?;
+                bail!("cannot build {package}");
+            };
             self.built_tests.insert(package.to_owned(), built_tests);
         }
         let built_tests = &self.built_tests[package];
@@ -337,13 +351,13 @@ impl<'a> TestRound<'a> {
         Ok(false)
     }
 
-    fn save(&self, batch: &TestBatch<'_>, has_passed_share: bool) {
+    fn save(&self, batch: &TestBatch<'_>, has_passed_share: bool) -> io::Result<()> {
         let TestBatch { history, test, began, results, .. } = batch;
         let target = &self.folders.target_directory;
         let timeout =
             history.failure.as_ref().filter(|_| history.fails_with(FailureKind::TimedOut));
         let only = std::slice::from_ref(test);
-        store::save(self.root, target, *began, only, results, timeout, has_passed_share);
+        store::save(self.root, target, *began, only, results, timeout, has_passed_share)
     }
 }
 

@@ -78,6 +78,17 @@ fn a_full_disk_loses_only_the_logs() {
 }
 
 #[test]
+#[cfg(target_os = "linux")]
+fn a_temporary_folder_without_space_fails_no_test() {
+    let sandbox = Sandbox::new();
+    let mut command = sandbox.dstest("-n 3 fills_its_folder");
+    let output = ChildOutput::new(command.env("TMPDIR", sandbox.folder.path()).output().unwrap());
+    output.assert(2, &["0 runs, 0 failed"]);
+    let error = format!("{} cannot be written: No space left", sandbox.folder.path().display());
+    assert!(output.stderr.contains(&error), "{output:#?}");
+}
+
+#[test]
 fn a_folder_in_use_is_rejected_before_the_build() {
     let sandbox = Sandbox::new();
     let mut command = sandbox.dstest("-n 1000000 takes_its_time_2A");

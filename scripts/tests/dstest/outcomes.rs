@@ -64,6 +64,14 @@ fn the_first_failures_of_a_kind_are_kept() {
 }
 
 #[test]
+fn all_kinds_together_have_a_limit() {
+    let sandbox = Sandbox::new();
+    let output = sandbox.run("-n 9 --seed-start 0 --keep 1 has_many_kinds");
+    output.assert(1, &["9 runs, 9 failed", "enough logs in all"]);
+    assert_eq!((sandbox.logs().len(), output.stdout.matches("Failed test").count()), (5, 6));
+}
+
+#[test]
 fn failures_without_a_replay_join_their_kind_and_hide_no_other() {
     let sandbox = Sandbox::new();
     let output = sandbox.run("-n 30 --seed-start 0 -p 1 --keep 1 diagnosed --json out.json");

@@ -23,7 +23,7 @@ fn in_src_2A() {
 const FAULTS_INJECTED_IN_START: &str = r#"
 eprint!("open line");
 if command.ends_with(b"abort") || crate::has_bug("aborts") {
-    std::process::abort()
+    std::__private::real::process::abort()
 }
 assert!(!crate::has_bug("panics"), "a planted panic");
 while crate::has_bug("spins") {}
@@ -178,13 +178,13 @@ fn naming_an_unstarted_command_fails_before_anything_runs() {
 }
 
 #[test]
-fn only_legacy_scenarios_may_name_an_unstarted_command() {
+fn a_legacy_scenario_plays_up_to_a_check_with_an_unstarted_command() {
     let sample = repo_root().join("scripts/tests/releases/1367befd/saved.scenario");
     let commented = "# my case\n".to_owned() + &fs::read_to_string(sample).unwrap();
     fs::write(ROOT.join("old"), commented).unwrap();
-    let warning = "warning: no `start` has `aple`; did you mean `apple`?";
-    check(run("play raft old -i", "", "save ./old-again"), 0, &[warning]);
-    check(run("play raft old-again", "", ""), 0, &[warning, "passed with seed 1"]);
+    let parts = ["> expect S1 applied apple", "no `start` has `aple`; did you mean `apple`?"];
+    check(run("play raft old -i", "", "save ./old-again"), 1, &parts);
+    check(run("play raft old-again", "", ""), 1, &parts);
 
     check(run("play raft", "", "servers 3\nexpect S0 applied nothing\nsave ./new"), 0, &[]);
     let edited = fs::read_to_string(ROOT.join("new")).unwrap() + "expect S0 not applied x";

@@ -1,9 +1,25 @@
 //! Writes the files that a user requests, and names files in errors.
 
+use std::io::{self, Write};
 use std::path::Path;
 
 use anyhow::{Context, Result};
 use printing::escaped_name;
+
+/// A folder counts as full if it has no room for this many bytes.
+const MIN_FREE_BYTES: usize = 16 << 20;
+
+/// Checks that a folder is writable, and is not full. The error names the folder.
+pub fn check_space(folder: &Path) -> io::Result<()> {
+    let probe = tempfile::tempfile_in(folder);
+    let written = probe.and_then(|mut file| file.write_all(&vec![1; MIN_FREE_BYTES]));
+    written.map_err(|error| unwritable(folder, &error))
+}
+
+/// Adds the path to an error of a write.
+pub fn unwritable(path: &Path, error: &io::Error) -> io::Error {
+    io::Error::new(error.kind(), format!("{}: {error}", write_error(path)))
+}
 
 /// Checks that a file can be written, if there is a path.
 pub fn check_writable(path: Option<&Path>) -> Result<()> {

@@ -42,7 +42,6 @@ pub mod stop;
 mod verdicts;
 pub mod workspace;
 
-use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -53,6 +52,7 @@ use record::line::{self, Coverage};
 use record::warning::WarnedRuns;
 use tempfile::TempDir;
 
+use crate::files;
 use process::{ExitInfo, Process};
 pub use record::line::{Clock, Failure};
 use sandbox::{Confinement, OutputCapture};
@@ -66,7 +66,7 @@ use workspace::{Harness, Test};
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// How much of the end of the output the runner searches for a test's result.
-const OUTPUT_TAIL_BYTES: u64 = 64 << 10;
+const OUTPUT_TAIL_BYTES: usize = 64 << 10;
 
 /// Disables checks of server state. Every sandboxed run sets it: grades rest on what clients see.
 pub const NO_STATE_CHECKS: (&str, &str) = ("LAB_VIEWS", "0");
@@ -220,21 +220,21 @@ impl Runner {
 
     /// Runs a test for these seeds in one process, up to the first seed that fails. Returns an error
     /// if the test was built again since it was listed, because the runs may have tested either code.
+    /// A temporary folder without space is an error too, because it fails correct code.
     pub fn run(&self, test: &Test, seeds: Seeds, purpose: RunMode<'_>) -> io::Result<Outcome> {
         test.check_build()?;
         let number = self.process_count.fetch_add(1, Ordering::Relaxed);
         let report = self.scratch.path().join(format!("{number}.json"));
         let output = self.scratch.path().join(format!("{number}.log"));
         let mut command = self.command(test, seeds, purpose, &report);
-        let (mut key, mut capture) = (None, None);
+        let mut key = None;
+        let mut kept_bytes = logs::HEAD_TAIL_BYTES;
         if let Some(sandbox) = &self.sandbox {
             key = Some(line::create_with_key(&report)?);
             command = sandbox.confine(&command, &report)?;
-            capture = Some(OutputCapture::attach(&mut command)?);
-        } else {
-            let file = File::create(&output)?;
-            command.stdout(file.try_clone()?).stderr(file);
+            kept_bytes = sandbox::HEAD_TAIL_BYTES;
         }
+        let capture = OutputCapture::with_limit(&mut command, kept_bytes)?;
         let process = Process::start(command.stdin(Stdio::null()))?;
         drop(command);
         let mut cause = self.supervise(&process, &report, seeds.count, purpose);
@@ -243,20 +243,28 @@ impl Runner {
             record::draft::remove_abandoned(bundles);
         }
         test.check_build()?;
-        if let Some((sandbox, capture)) = self.sandbox.as_ref().zip(capture) {
+        if let Some(sandbox) = &self.sandbox {
             exit.status = sandbox.inner_status(exit.status);
             if cause == ExitCause::Exited {
                 cause = sandbox.kill_reason(exit.status).map_or(cause, ExitCause::LimitExceeded);
             }
-            std::fs::write(&output, capture.finish())?;
+        }
+        let printed = capture.finish();
+        let temp_dir = std::env::temp_dir();
+        std::fs::write(&output, &printed).map_err(|error| files::unwritable(&temp_dir, &error))?;
+        let text =
+            String::from_utf8_lossy(&printed[printed.len().saturating_sub(OUTPUT_TAIL_BYTES)..]);
+        // The test may have filled the folder, and have removed its files since.
+        let may_lack_space =
+            !exit.status.success() && ["space", "quota"].iter().any(|it| text.contains(it));
+        if may_lack_space && self.sandbox.is_none() {
+            files::check_space(&temp_dir)?;
         }
         let lines = line::read(&report, key.as_deref());
         // Remove the report, because nothing reads it again. An error is harmless,
         // because the whole folder is removed at the end.
         let _ = std::fs::remove_file(&report);
         let is_report_forged = key.is_some() && lines.iter().any(Result::is_err);
-        let end = logs::read_tail(&output, OUTPUT_TAIL_BYTES).unwrap_or_default();
-        let text = String::from_utf8_lossy(&end);
         let finished = FinishedProcess { runner: self, test, seeds, cause, exit, output: &text };
         let (runs, is_batchable) = finished.runs(lines);
         Ok(Outcome { runs, is_batchable, exit, output, is_report_forged })
@@ -271,6 +279,7 @@ impl Runner {
         // A killed test leaves its temporary files behind. They are in this folder, which
         // is removed at the end.
         command.env(crate::platform::TEMP_VARIABLE, self.scratch.path());
+        command.env(line::BUILD_CHECKED_VAR, "1");
         match purpose {
             RunMode::CargoTest(folder) => {
                 if std::env::var_os("LAB_BUNDLE").is_none() {

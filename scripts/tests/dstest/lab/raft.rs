@@ -113,6 +113,11 @@ fn diagnosed() {
 }
 
 #[test]
+fn has_many_kinds() {
+    for_each_seed("has_many_kinds", |seed| Err("a".repeat(1 + seed as usize)));
+}
+
+#[test]
 fn hangs_2C() {
     for_each_seed("hangs_2C", |seed| {
         if seed == 3 {
@@ -156,6 +161,14 @@ fn replaces_its_report_2D() {
     let path = std::env::var("LAB_REPORT").expect("dstest sets the report");
     let made = Command::new("mkfifo").arg(path).status().expect("the system has mkfifo");
     assert!(made.success());
+}
+
+/// Makes the file for its output act as on a full disk.
+#[test]
+fn fills_its_folder() {
+    let log = std::env::var("LAB_REPORT").expect("dstest sets the report").replace(".json", ".log");
+    Command::new("ln").args(["-sf", "/dev/full", &log]).status().expect("the system has ln");
+    panic!("a write has failed");
 }
 
 #[test]

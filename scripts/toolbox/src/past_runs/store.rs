@@ -1,5 +1,6 @@
 //! Stores the results of simulated test runs, for `lab status`.
 
+use std::io;
 use std::path::Path;
 use std::time::SystemTime;
 
@@ -41,7 +42,7 @@ pub fn save(
     batch: &Results,
     repeated: Option<&Failure>,
     has_passed_share: bool,
-) {
+) -> io::Result<()> {
     let mut batches = Vec::new();
     for test in tests {
         let is_of_test = |tally: &Tally| tally.package == test.package && tally.test == test.path;
@@ -54,8 +55,8 @@ pub fn save(
         batches.push(new);
     }
     let is_own = |stored: &Path| super::is_same_workspace(stored, root, target);
-    // Ignore an error, because the results only inform the user of `lab status`.
-    let _ = record::batch::save(&target.join(OF_DSTEST), batches, &is_own, repeated);
+    let saved = record::batch::save(&target.join(OF_DSTEST), batches, &is_own, repeated);
+    saved.map_err(|error| crate::files::unwritable(target, &error))
 }
 
 #[cfg(test)]
@@ -70,7 +71,7 @@ mod tests {
         let tests = std::slice::from_ref(test);
         let mut results = Results::new(Clock::Virtual, tests);
         results.tests[0].runs = runs;
-        save(root.as_ref(), target, SystemTime::now(), tests, &results, None, false);
+        save(root.as_ref(), target, SystemTime::now(), tests, &results, None, false).unwrap();
     }
 
     fn stored_runs(root: &str, target: &Path, test: &Test) -> u64 {

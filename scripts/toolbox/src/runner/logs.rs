@@ -1,7 +1,7 @@
 //! Manages the output folder, which holds the logs and bundles of a batch.
 
 use std::fs::File;
-use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -10,7 +10,7 @@ use crate::files::write_error;
 
 /// The number of bytes to keep from the beginning of a long log, and also from its end.
 /// The limit is needed because a run that hangs in a loop can write for minutes.
-const HEAD_TAIL_BYTES: u64 = 8 << 20;
+pub(super) const HEAD_TAIL_BYTES: usize = 8 << 20;
 
 /// The folder for logs. dstest creates it with the first log.
 #[derive(Debug)]
@@ -55,22 +55,10 @@ impl LogFolder {
 
     /// Copies the output of a process to the path of a log. The error names the path.
     pub fn save_log(&self, output: &Path, log: &Path) -> Result<()> {
-        copy_truncated(output, &mut self.create_log(log)?, HEAD_TAIL_BYTES)
-            .with_context(|| write_error(log))
+        let mut file = self.create_log(log)?;
+        let copied = File::open(output).and_then(|mut from| io::copy(&mut from, &mut file));
+        copied.map(drop).with_context(|| write_error(log))
     }
-}
-
-/// Copies a file. Leaves out the middle of a file that is longer than twice `part`.
-fn copy_truncated(from: &Path, to: &mut File, part: u64) -> io::Result<()> {
-    let mut from = File::open(from)?;
-    let length = from.metadata()?.len();
-    let left_out = length.saturating_sub(2 * part);
-    if left_out > 0 {
-        io::copy(&mut (&mut from).take(part), to)?;
-        writeln!(to, "\ndstest: {left_out} bytes of {length} are left out here")?;
-        from.seek(SeekFrom::Current(i64::try_from(left_out).map_err(io::Error::other)?))?;
-    }
-    io::copy(&mut from, to).map(|_| ())
 }
 
 /// Returns the last bytes of a file.
@@ -103,22 +91,8 @@ mod tests {
         assert!(log.ends_with("a/b/figure_8_2C_17.log") && !temp.path().join("a").exists());
         folder.save_log(&output, &log).unwrap();
         assert_eq!(std::fs::read_to_string(log).unwrap(), "lines\n");
-    }
-
-    #[test]
-    fn a_long_log_loses_its_middle() {
-        let temp = tempfile::tempdir().unwrap();
-        let [from, to] = ["from", "to"].map(|name| temp.path().join(name));
-        let copied = |text: &str| {
-            std::fs::write(&from, text).unwrap();
-            copy_truncated(&from, &mut File::create(&to).unwrap(), 4).unwrap();
-            std::fs::read_to_string(&to).unwrap()
-        };
-        assert_eq!(copied("12345678"), "12345678");
-        let note = "dstest: 3 bytes of 11 are left out here";
-        assert_eq!(copied("1234abc5678"), format!("1234\n{note}\n5678"));
-        assert_eq!(read_tail(&from, 4).unwrap(), b"5678");
-        assert_eq!(read_tail(&from, 400).unwrap().len(), 11);
+        assert_eq!(read_tail(&output, 4).unwrap(), b"nes\n");
+        assert_eq!(read_tail(&output, 400).unwrap().len(), 6);
     }
 
     #[test]

@@ -4,6 +4,7 @@
 use std::io::IsTerminal;
 
 use anyhow::{Result, bail};
+use record::scenario::{PLAYER, is_saved};
 
 use super::environment;
 use super::names::{self, Years};
@@ -61,6 +62,9 @@ fn choose_packages(names: &[String], years: Years, metadata: &Metadata) -> Resul
             Ok(tests) => named.extend(tests),
             // A project may define its tests in ways that only the compiler sees.
             Err(_) if labs.is_empty() => return Ok(others),
+            Err(_) if let Some(lab) = labs.iter().find(|it| is_saved(&it.folder, &name[0])) => {
+                bail!("{} is a saved scenario, which `{}:{PLAYER}` plays", name[0], lab.package)
+            }
             Err(error) => {
                 let Ok(tests) = names::select(name, years, &scan_tests(&whole_labs)) else {
                     let elsewhere = |_| names::select_fuzzy(name, years, &scan_tests(&others));

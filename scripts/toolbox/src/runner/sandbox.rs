@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use super::process::Process;
 
-/// Truncated output keeps this many bytes of its start, and at least as many of its end.
-const HEAD_TAIL_BYTES: usize = 64 << 10;
+/// Truncated output of untrusted code keeps this many bytes of its start, and of its end.
+pub(super) const HEAD_TAIL_BYTES: usize = 64 << 10;
 
 /// The message for a process that was killed from outside the sandbox.
 pub const KILLED_MESSAGE: &str = "was killed by the system, which may have run out of memory";
@@ -45,7 +45,7 @@ pub fn is_resource_shortage(line: &str) -> bool {
 /// Captures a program's output in bounded memory, by truncating its middle.
 #[derive(Debug)]
 pub struct OutputCapture {
-    buffer: Arc<Mutex<Vec<u8>>>,
+    buffer: Arc<Mutex<Truncated>>,
     /// Closes at the end of the output.
     eof: Receiver<()>,
 }
@@ -53,9 +53,14 @@ pub struct OutputCapture {
 impl OutputCapture {
     /// Redirects both output streams of a command. Drop the command after spawning it.
     pub fn attach(command: &mut Command) -> io::Result<Self> {
+        Self::with_limit(command, HEAD_TAIL_BYTES)
+    }
+
+    /// Like [`Self::attach`], but keeps `part` bytes of each end.
+    pub(super) fn with_limit(command: &mut Command, part: usize) -> io::Result<Self> {
         let (mut reader, writer) = io::pipe()?;
         command.stdout(writer.try_clone()?).stderr(writer);
-        let buffer = Arc::new(Mutex::new(Vec::new()));
+        let buffer = Arc::new(Mutex::new(Truncated { part, ..Truncated::default() }));
         let (open, eof) = channel();
         let shared = Arc::clone(&buffer);
         std::thread::Builder::new().spawn(move || {
@@ -63,11 +68,9 @@ impl OutputCapture {
             let mut block = vec![0; HEAD_TAIL_BYTES];
             while let Ok(length @ 1..) = reader.read(&mut block) {
                 let mut buffer = shared.lock().expect("no holder panics");
-                buffer.extend_from_slice(&block[..length]);
-                if buffer.len() > 4 * HEAD_TAIL_BYTES {
-                    let end = buffer.split_off(HEAD_TAIL_BYTES);
-                    buffer.extend_from_slice(b"\n(output is cut here)\n");
-                    buffer.extend_from_slice(&end[end.len() - HEAD_TAIL_BYTES..]);
+                buffer.bytes.extend_from_slice(&block[..length]);
+                if buffer.bytes.len() > 4 * part {
+                    buffer.cut();
                 }
             }
         })?;
@@ -78,6 +81,49 @@ impl OutputCapture {
     /// its group may keep the pipe open.
     pub fn finish(self) -> Vec<u8> {
         let _ = self.eof.recv_timeout(Duration::from_secs(5));
-        std::mem::take(&mut self.buffer.lock().expect("no holder panics"))
+        let mut buffer = self.buffer.lock().expect("no holder panics");
+        buffer.cut();
+        let Truncated { part, left_out, .. } = *buffer;
+        if left_out > 0 {
+            let note = format!("\n({left_out} bytes of the output are left out here)\n");
+            buffer.bytes.splice(part..part, note.bytes());
+        }
+        std::mem::take(&mut buffer.bytes)
+    }
+}
+
+#[derive(Debug, Default)]
+struct Truncated {
+    bytes: Vec<u8>,
+    part: usize,
+    left_out: usize,
+}
+
+impl Truncated {
+    fn cut(&mut self) {
+        if let Some(excess) = self.bytes.len().checked_sub(2 * self.part) {
+            self.bytes.drain(self.part..self.part + excess);
+            self.left_out += excess;
+        }
+    }
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_output_loses_its_middle() {
+        for (middle, kept) in [
+            ("", "12345678"),
+            ("abc", "1234\n(3 bytes of the output are left out here)\n5678"),
+            ("%100000s", "1234\n(100000 bytes of the output are left out here)\n5678"),
+        ] {
+            let mut command = Command::new("printf");
+            let capture = OutputCapture::with_limit(command.arg(format!("1234{middle}5678")), 4);
+            command.status().unwrap();
+            drop(command);
+            assert_eq!(capture.unwrap().finish(), kept.as_bytes());
+        }
     }
 }

@@ -42,7 +42,8 @@ pub struct FailureRecord {
 /// Identifies a kind of failure by its normalized diagnosis and its source lines. In the sentence,
 /// `#` replaces each number, because indexes, terms and server ids differ from run to run. `None`
 /// replaces `Some(#)`, because one run may print `None` where another run prints `Some(7)`. Votes
-/// differ in the same way.
+/// differ in the same way. A panic has only its source line, because its message may have any
+/// values.
 pub type FailureSignature = (String, Vec<String>);
 
 impl FailureRecord {
@@ -78,6 +79,11 @@ impl FailureRecord {
             // Two checks can have the same sentence, such as that of `assert_eq!`.
             if diagnosis.places.is_empty() {
                 diagnosis.places.extend(self.place.clone());
+            }
+            if let [line, ..] = &diagnosis.places[..]
+                && matches!(finding.kind, FailureKind::Panic | FailureKind::Assertion)
+            {
+                return (String::new(), vec![line.clone()]);
             }
         }
         for letter in diagnosis.sentence.chars() {

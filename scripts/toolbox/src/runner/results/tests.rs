@@ -52,6 +52,21 @@ fn stuck_clients_are_grouped_whatever_their_operations() {
 }
 
 #[test]
+fn panics_are_grouped_by_their_source_line() {
+    let mut test = tally("a::x_2A", &[(1, "gap: [a]"), (2, "gap: [b, c]"), (3, "gap: [a]")]);
+    for (failure, place) in test.failures.iter_mut().zip(["a.rs:1", "a.rs:1", "a.rs:2"]) {
+        failure.finding = Some(Finding::new(FailureKind::Panic));
+        failure.place = Some(place.to_owned());
+    }
+    let results = results(vec![test]);
+    let groups = results.failure_groups();
+    assert_eq!(
+        Vec::from_iter(groups.iter().map(|it| (it.count, it.first.1.seed))),
+        [(2, 1), (1, 3)]
+    );
+}
+
+#[test]
 fn files_are_merged() {
     let one = results(vec![tally("a::x_2A", &[(u64::MAX, "no leader")])]);
     let mut joined = Results::parse(&one.to_json()).unwrap();

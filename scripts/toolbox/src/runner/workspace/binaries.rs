@@ -93,11 +93,11 @@ impl Workspace {
         };
         let before = hash_sources();
         let mut executables = self.executables(labs)?;
-        let mut is_stale = own.is_some() && is_build_stale(labs, &executables);
+        let mut is_stale = own.is_some() && !matches!(has_missed(labs, &executables), Ok(false));
         if is_stale {
             executables = self.executables(labs)?;
             // This check also records the new build's hashes, to detect the next restored backup.
-            is_stale = is_build_stale(labs, &executables);
+            is_stale = has_missed(labs, &executables)?;
         }
         let copies = if makes_copies { Copies::new(&executables)?.map(Arc::new) } else { None };
         // If a file changed during the build, we cannot know which version was compiled.
@@ -148,13 +148,17 @@ fn test_binaries<'a>(labs: &[Lab], executables: &'a [Executable]) -> Vec<(usize,
     binaries
 }
 
-/// Returns whether Cargo missed a source change. Checks every binary, so one rebuild fixes all.
-fn is_build_stale(labs: &[Lab], executables: &[Executable]) -> bool {
-    let mut missed = Vec::new();
+/// Returns whether Cargo may have missed a source change, or an error if the binaries must not run.
+/// Checks every binary, so one rebuild fixes all.
+fn has_missed(labs: &[Lab], executables: &[Executable]) -> Result<bool> {
+    let mut all = Vec::new();
     for (index, Executable { path, .. }) in test_binaries(labs, executables) {
-        missed.extend(built::check(path, &labs[index].root, &labs[index].code_folders).missed);
+        all.push(built::check(path, &labs[index].root, &labs[index].code_folders));
     }
-    !missed.is_empty()
+    if let Some(error) = all.iter().find_map(|changes| changes.error.as_ref()) {
+        anyhow::bail!("{error}");
+    }
+    Ok(all.iter().any(|changes| !changes.missed.is_empty()))
 }
 
 fn list_tests(

@@ -30,8 +30,8 @@ impl Copies {
     /// because the tester finds its files and its profile from its own path.
     pub(super) fn new(executables: &[Executable]) -> Result<Option<Self>> {
         let test = executables.iter().find(|it| it.is_test());
-        // The path is PROFILE/build/PACKAGE/HASH/out/NAME.
-        let Some(profile) = test.and_then(|it| it.path.ancestors().nth(5)) else { return Ok(None) };
+        let Some(built) = test.and_then(|it| it.path.parent()) else { return Ok(None) };
+        let profile = profile_folder(built);
         let folder = DraftFolder::new(profile).with_context(|| error_context("write", profile))?;
         let mut copies = Copies { folder, variables: Vec::new() };
         fs::create_dir(copies.folder.path().join("deps"))?;
@@ -54,5 +54,32 @@ impl Copies {
     pub(super) fn path_of(&self, executable: &Executable) -> PathBuf {
         let folder = Path::new(if executable.is_test() { "deps" } else { "" });
         self.folder.path().join(folder).join(executable.path.file_name().unwrap_or_default())
+    }
+}
+
+/// Returns the profile's folder, given that of a test binary. If Cargo has an unknown layout, the
+/// latter is the only one that is known to be inside the target folder.
+fn profile_folder(built: &Path) -> &Path {
+    match Vec::from_iter(built.ancestors())[..] {
+        [deps, profile, ..] if deps.ends_with("deps") => profile,
+        [out, _hash, _package, build, profile, ..]
+            if out.ends_with("out") && build.ends_with("build") =>
+        {
+            profile
+        }
+        _ => built,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn copies_stay_in_the_target_folder_in_each_layout() {
+        for (built, profile) in [("deps", ""), ("build/raft/1/out", ""), ("new/out", "new/out")] {
+            let debug = Path::new("/home/project/target/debug");
+            assert_eq!(profile_folder(&debug.join(built)), debug.join(profile));
+        }
     }
 }

@@ -67,6 +67,19 @@ impl Test {
         }
     }
 
+    /// Returns the tester's warnings about the sources of its binary.
+    pub fn source_warnings(&self) -> String {
+        if self.harness != Harness::Libtest {
+            return String::new();
+        }
+        let mut command = std::process::Command::new(&*self.binary);
+        command.arg("--list").current_dir(&self.folder).envs(self.env_vars.iter().cloned());
+        command.env("CARGO_MANIFEST_DIR", &*self.folder).env(record::line::LINT_VAR, "1");
+        // If the binary cannot start, its first run reports that.
+        let text = command.output().map(|output| output.stderr).unwrap_or_default();
+        String::from_utf8_lossy(&text).into_owned()
+    }
+
     /// Fails if a rebuild has changed the code in the binary, or in a program that it starts.
     pub(in crate::runner) fn check_build(&self) -> std::io::Result<()> {
         self.build.as_ref().map_or(Ok(()), |build| build.check())
