@@ -2,7 +2,7 @@
 
 use std::io::{Seek, Write};
 
-use crate::{LOG, RunningChild, run_with_input, stdout_of, utf8};
+use crate::{ALL_HIDDEN, LOG, RunningChild, run_with_input, stdout_of, utf8};
 
 const LINES: &str =
     "000120 TIMR S0 resets its timer\n000200 TEST start\n004305 CMIT S2 commits #1\n";
@@ -40,7 +40,7 @@ fn a_log_without_debug_lines_gets_a_hint() {
         );
     }
     let warning = utf8(run_with_input(&["-j", "SNAP"], LOG).stderr);
-    assert!(warning.starts_with("dslogs: warning: the filter hides all debug lines\n"));
+    assert_eq!(warning, ALL_HIDDEN);
 }
 
 #[test]

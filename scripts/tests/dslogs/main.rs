@@ -28,6 +28,12 @@ Test (2A): initial election ...
   ... Passed --   3.1  3   48    2750    0
 ";
 
+/// The warnings for a filter that hides all debug lines of [`LOG`].
+const ALL_HIDDEN: &str = "\
+dslogs: warning: the filter hides all debug lines
+dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
+";
+
 /// Returns the command dslogs, without the user's terminal and settings.
 fn dslogs(args: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_dslogs"));
@@ -169,7 +175,7 @@ fn times_are_given_in_seconds_or_digits() {
     assert_eq!(times(&["--to", "0.1s"]), ["0.0000"; 3]);
     let late = run_with_input(&["--from", "5"], LOG);
     assert!(!utf8(late.stdout).contains("s PERS"));
-    assert!(utf8(late.stderr).starts_with("dslogs: warning: the filter hides all debug lines\n"));
+    assert_eq!(utf8(late.stderr), ALL_HIDDEN);
 }
 
 #[test]

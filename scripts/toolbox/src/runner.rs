@@ -255,8 +255,9 @@ impl Runner {
         let text =
             String::from_utf8_lossy(&printed[printed.len().saturating_sub(OUTPUT_TAIL_BYTES)..]);
         // The test may have filled the folder, and have removed its files since.
+        let complaints = ["No space left", "not enough space", "quota exceeded"];
         let may_lack_space =
-            !exit.status.success() && ["space", "quota"].iter().any(|it| text.contains(it));
+            !exit.status.success() && complaints.iter().any(|it| text.contains(it));
         if may_lack_space && self.sandbox.is_none() {
             files::check_space(&temp_dir)?;
         }

@@ -27,8 +27,8 @@ pub(crate) struct Heartbeat {
     /// is CPU time for a computing thread, and real time for a sleeping thread.
     pub(super) stuck_after: Duration,
     pub(super) memory_limit: u64,
-    /// The process's peak memory when the run began. `None` for [`super::watch_memory`].
-    pub(super) peak_at_start: Option<u64>,
+    /// The process's memory when the run began. `None` for [`super::watch_memory`].
+    pub(super) held_at_start: Option<u64>,
     /// A run in real time has no beats, so the watchdog checks only its memory.
     pub(super) is_simulated: bool,
     /// Whether the run was reported before; if so, the watchdog prints nothing.
@@ -60,7 +60,7 @@ impl Heartbeat {
             replay_vars: config.replay_vars(),
             stuck_after: config.watchdog,
             memory_limit: config.memory,
-            peak_at_start: (!test_name.is_empty()).then(super::memory::begin_run),
+            held_at_start: (!test_name.is_empty()).then(|| super::memory::begin_run(config.memory)),
             is_simulated: config.clock == Clock::Virtual,
             replay,
             has_observer: on_stuck.is_some(),

@@ -31,7 +31,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
 
 static IS_OUT_OF_MEMORY: AtomicBool = AtomicBool::new(false);
 
-static PEAK_AT_LATEST_START: AtomicU64 = AtomicU64::new(0);
+static HELD_AT_LATEST_START: AtomicU64 = AtomicU64::new(0);
 
 /// The threads that have started a run.
 static STARTERS: Mutex<Vec<OsThread>> = Mutex::new(Vec::new());
@@ -53,11 +53,20 @@ pub(crate) fn add_starter() {
     }
 }
 
-/// Notes that a run begins, and returns the peak so far.
-pub(super) fn begin_run() -> u64 {
+/// Notes that a run with this limit begins, and returns an upper bound of the memory in use.
+pub(super) fn begin_run(limit: u64) -> u64 {
     let peak = platform::peak_memory();
-    PEAK_AT_LATEST_START.store(peak, Relaxed);
-    peak
+    // An earlier run may have freed its memory. That matters only near the limit.
+    let held = if peak > limit / 2 { resident_memory().unwrap_or(peak) } else { peak };
+    HELD_AT_LATEST_START.store(held, Relaxed);
+    held
+}
+
+/// Only Linux has this number in a file.
+fn resident_memory() -> Option<u64> {
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let (_, rest) = status.split_once("VmRSS:")?;
+    Some(1024 * rest.split_whitespace().next()?.parse::<u64>().ok()?)
 }
 
 /// Returns whether the watchdog has found the process above [its limit](crate::Config::memory).
@@ -99,8 +108,8 @@ impl MemoryWatch {
             let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
             let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
             let thread = threads.max_by_key(load).unwrap_or(runs[0].thread());
-            let starts = runs.iter().filter_map(|run| run.peak_at_start);
-            let before = starts.fold(PEAK_AT_LATEST_START.load(Relaxed), u64::min);
+            let starts = runs.iter().filter_map(|run| run.held_at_start);
+            let before = starts.fold(HELD_AT_LATEST_START.load(Relaxed), u64::min);
             let left_behind = before.saturating_sub(self.first_peak);
             let is_old = earlier.iter().any(|it| it.0 == thread);
             if left_behind > (peak - self.first_peak) / 4 * 3
@@ -116,7 +125,7 @@ impl MemoryWatch {
 /// Returns whether a thread computes outside all runs, as a plain `#[test]` with a loop does.
 fn is_busy_outside(runs: &[Arc<Heartbeat>], thread: OsThread) -> bool {
     let may_have_it = |run: &Arc<Heartbeat>| {
-        run.thread() == thread || !run.is_simulated && run.peak_at_start.is_some()
+        run.thread() == thread || !run.is_simulated && run.held_at_start.is_some()
     };
     let is_for_runs = runs.iter().any(may_have_it) || STARTERS.lock().contains(&thread);
     !is_for_runs && thread.is_waiting() != Some(true)

@@ -6,9 +6,9 @@
 //!
 //! A lab's sources are its Rust files, the files that they include, and its `Cargo.toml`. If Cargo
 //! has missed a change, the check touches the file, and the tools build again. Under `cargo test`
-//! the process fails instead of running the old code. So does each later process of that build,
-//! which finds the mark `NAME-HASH.missed`. Before the hashes are stored, a `chmod` looks like a
-//! restored file, and has the same effect.
+//! the process fails instead of running the old code. The check leaves a mark for that file, so
+//! each later process with the old code fails too. Before the hashes are stored, a `chmod` looks
+//! like a restored file, and has the same effect.
 
 #![expect(clippy::disallowed_methods, reason = "files have real times")]
 
@@ -117,10 +117,6 @@ impl Unit {
         self.sources.iter().any(|source| modified_time(source).is_none_or(|time| time > self.read))
     }
 
-    fn mark(&self) -> PathBuf {
-        self.dep_info.with_extension("missed")
-    }
-
     /// Makes a source newer than the build, unless it is read-only.
     fn touch(&self, source: &Path) {
         // The clock of the file system may be ahead of ours.
@@ -128,6 +124,14 @@ impl Unit {
         let file = File::options().append(true).open(source).or_else(|_| File::open(source));
         let _ = file.and_then(|it| it.set_modified(time));
     }
+}
+
+/// Returns the file whose time says when Cargo has last missed a change of a source. All binaries
+/// of a build share it.
+fn mark(binary: &Path, source: &Path) -> PathBuf {
+    let built = binary.parent().unwrap_or(binary);
+    let shared = if built.ends_with("out") { built.join("../../..") } else { built.to_owned() };
+    shared.join(format!("{:x}.missed", hash_of(source.as_os_str().as_encoded_bytes())))
 }
 
 /// Compares a test binary with the labs in these folders of the workspace at `root`.
@@ -150,7 +154,9 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
             changes.is_edited |= has_edit && !is_superseded;
         } else if !unit.changed.is_empty() {
             // The marks come first, because a touched file looks like an edit to other processes.
-            let _ = fs::write(unit.mark(), "\n");
+            for source in &unit.changed {
+                let _ = fs::write(mark(binary, source), "\n");
+            }
             missed.push(unit);
         }
         in_newer_build.extend(&unit.sources);
@@ -162,8 +168,9 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
     for unit in &units {
         let Some(source) = unit.changed.first() else { continue };
         // A mark counts until Cargo has rebuilt the unit or the binary.
+        let built = linked.max(Some(unit.read));
         let is_marked = missed.iter().any(|it| it.dep_info == unit.dep_info)
-            || modified_time(&unit.mark()) >= linked.max(Some(unit.read));
+            || unit.changed.iter().any(|source| modified_time(&mark(binary, source)) >= built);
         // The binary uses no library that is newer than itself.
         let may_be_used = linked.is_none_or(|it| unit.read <= it) || is_executable(&unit.dep_info);
         if !is_marked || !may_be_used || !(unit.is_certain || unit.is_dirty()) {
@@ -325,6 +332,20 @@ mod tests {
         assert!(modified_time(&root.join("main.rs")) > modified_time(&root.join("kv-1.d")));
         write(&root.join("kv-1.d"), "main.rs:\n", 1 << 33);
         assert_eq!(check(), None);
+    }
+
+    #[test]
+    fn a_restored_file_fails_each_binary_that_has_it() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let fails = |binary| check(&root.join(binary), root, &[]).error.is_some();
+        write(&root.join("shared.rs"), "first", 10);
+        for binary in ["one-1", "two-2"] {
+            write(&root.join(binary).with_extension("d"), "shared.rs:\n", 20);
+            assert!(!fails(binary));
+        }
+        write(&root.join("shared.rs"), "restored", 10);
+        assert_eq!(["one-1", "two-2"].map(fails), [true, true]);
     }
 
     #[test]

@@ -79,9 +79,9 @@ pub(crate) fn hash_sources() {
 pub(crate) fn check_workspace() {
     let is_checked = std::env::var_os(BUILD_CHECKED_VAR).is_some();
     if !is_checked && !invocation().has_any(&["--list"]) && workspace_file().is_some() {
-        hash_sources();
         // SAFETY: before `main`, the process has only one thread.
         unsafe { std::env::set_var(BUILD_CHECKED_VAR, "1") };
+        hash_sources();
     }
 }
 

@@ -144,3 +144,21 @@ fn memory_that_earlier_runs_have_leaked_is_not_blamed_on_a_loop() {
     assert!(!output.passed() && !output.stderr.contains("a loop"), "{output:?}");
     output.assert_contains(&["earlier runs in this process have left ", "dstest"]);
 }
+
+#[test]
+#[cfg(target_os = "linux")]
+fn memory_that_an_earlier_run_has_freed_is_no_leak() {
+    static IS_FIRST: std::sync::atomic::AtomicBool = std::sync::atomic::AtomicBool::new(true);
+    let child = ChildTest::new().env("LAB_MEMORY", "0.3").env("LAB_RUNS", "2");
+    let grow = |_: &tester::Context| {
+        if IS_FIRST.swap(false, std::sync::atomic::Ordering::Relaxed) {
+            return drop(black_box(vec![1_u8; 300_000_000]));
+        }
+        loop {
+            black_box(vec![1_u8; 1_000_000]).leak();
+            labstd::__private::real::thread::sleep(Duration::from_millis(1));
+        }
+    };
+    let Some(output) = child.run(|| test("Test: grows", grow)) else { return };
+    output.assert_contains(&["look for a loop"]);
+}

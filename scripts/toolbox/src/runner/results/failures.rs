@@ -66,9 +66,17 @@ impl FailureRecord {
     }
 
     pub fn signature(&self) -> FailureSignature {
-        if let Some(signature) = &self.counted_as {
-            return signature.clone();
+        let (sentence, places) = self.counted_as.clone().unwrap_or_else(|| self.whole_signature());
+        let is_panic = self.finding.as_ref().is_some_and(|it| {
+            it.breach.is_none() && matches!(it.kind, FailureKind::Panic | FailureKind::Assertion)
+        });
+        match places.first() {
+            Some(line) if is_panic => (String::new(), vec![line.clone()]),
+            _ => (sentence, places),
         }
+    }
+
+    fn whole_signature(&self) -> FailureSignature {
         let mut message = String::new();
         let mut diagnosis = self.diagnosis();
         if let Some(finding) = self.finding.as_ref().filter(|it| it.breach.is_none()) {
@@ -79,11 +87,6 @@ impl FailureRecord {
             // Two checks can have the same sentence, such as that of `assert_eq!`.
             if diagnosis.places.is_empty() {
                 diagnosis.places.extend(self.place.clone());
-            }
-            if let [line, ..] = &diagnosis.places[..]
-                && matches!(finding.kind, FailureKind::Panic | FailureKind::Assertion)
-            {
-                return (String::new(), vec![line.clone()]);
             }
         }
         for letter in diagnosis.sentence.chars() {

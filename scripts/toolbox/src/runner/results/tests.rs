@@ -58,6 +58,8 @@ fn panics_are_grouped_by_their_source_line() {
         failure.finding = Some(Finding::new(FailureKind::Panic));
         failure.place = Some(place.to_owned());
     }
+    // Stored results may have the sentence too.
+    test.failures[1].counted_as = Some(("gap: [a]".to_owned(), vec!["a.rs:1".to_owned()]));
     let results = results(vec![test]);
     let groups = results.failure_groups();
     assert_eq!(
