@@ -114,13 +114,14 @@ fn a_bug_that_does_not_compile_is_an_error_after_the_others() {
 #[test]
 fn ctrl_c_removes_the_copies() {
     let sandbox = Sandbox::new(&[TWO_LEADERS]);
-    let tests = sandbox.read("raft/tests/raft.rs").replace("assert_eq!(", "loop {} assert_eq!(");
+    let hang = r#"_ = std::fs::write(std::env::temp_dir().join("runs"), ""); loop {} assert_eq!("#;
+    let tests = sandbox.read("raft/tests/raft.rs").replace("assert_eq!(", hang);
     sandbox.write("raft/tests/raft.rs", &tests);
     let before = sandbox.git("status --porcelain");
     let mut command = sandbox.bughunt("");
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let began = Instant::now();
-    // When the folder for reports contains a file, the tests are running.
+    // The tests' temporary folder is the runner's folder for reports.
     while !file_names(&sandbox.scratch()).iter().any(|name| {
         name.starts_with("dstest-") && !file_names(&sandbox.scratch().join(name)).is_empty()
     }) {
