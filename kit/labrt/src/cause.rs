@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::cell::Cell;
 use std::sync::Arc;
+use std::time::Duration;
 
 thread_local! {
     /// The cause of the panic that this OS thread is raising. No other simulated thread runs before
@@ -39,6 +40,10 @@ pub struct Waiter {
     pub text: String,
     /// Where the thread waits, as `file:line`.
     pub place: String,
+    /// The operation that it waits in, such as `sleep` or `RPC`.
+    pub operation: &'static str,
+    /// When its latest wait began.
+    pub since: Duration,
     /// The source file that spawned the thread, if known.
     pub started_in: Option<&'static str>,
 }

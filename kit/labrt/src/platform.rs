@@ -12,6 +12,7 @@
 //! | [`on_fault`], [`with_signal_stack`], [`guard_size`] | stack overflows |
 //! | [`Stack`], [`mapping_limit`] | the memory of stacks |
 //! | [`name_this_thread`] | names for debuggers |
+//! | [`return_addresses`] | the caller of a helper that takes a lock |
 
 #[cfg(target_os = "linux")]
 mod linux;
@@ -25,6 +26,7 @@ mod symbols;
 mod unix;
 #[cfg(unix)]
 mod unix_snapshot;
+mod unwind;
 #[cfg(windows)]
 mod windows;
 #[cfg(windows)]
@@ -59,6 +61,7 @@ pub(crate) use family::{
 #[cfg(target_os = "linux")]
 pub(crate) use linux_stack::Stack;
 pub(crate) use os::name_this_thread;
+pub(crate) use unwind::return_addresses;
 
 /// The state of a thread at one instant. It is empty if the thread has exited.
 #[derive(Default)]

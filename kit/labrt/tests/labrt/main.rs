@@ -14,6 +14,8 @@ mod determinism;
 mod examples;
 mod fairness;
 mod forwarding;
+#[path = "src/lock_helpers.rs"]
+mod lock_helpers;
 mod locks;
 mod memory;
 mod misuse;

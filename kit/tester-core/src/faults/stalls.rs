@@ -36,10 +36,10 @@ impl StallState {
         move || {
             let line = |(stop, at, time): (StallPoint, Duration, Duration)| {
                 let who = stop.server.map_or("a client".to_owned(), |id| format!("S{id}"));
-                let (file, line) = (printing::with_slashes(stop.site.file()), stop.site.line());
+                let site = labrt::file_and_line(stop.site);
                 format!(
                     "at {at:.3?}, the test stalls a thread of {who} for {time:.0?}, just before \
-                     {file}:{line}"
+                     {site}"
                 )
             };
             latest.get().into_iter().map(line).collect()

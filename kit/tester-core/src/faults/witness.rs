@@ -228,7 +228,7 @@ impl Watch {
         if !self.count(server, Moment::LateSave, self.limits.saves) {
             return None;
         }
-        let site = format!("{}:{}", printing::with_slashes(stop.site.file()), stop.site.line());
+        let site = labrt::file_and_line(stop.site);
         self.log(format!(
             "a thread of S{server} stalls for {SAVE_DELAY:?} before its save at {site}"
         ));

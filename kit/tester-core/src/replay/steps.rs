@@ -15,7 +15,7 @@ pub fn to_step<'a>(moment: &EventContext<'a>) -> Option<Step<'a>> {
         thread: event.thread.into(),
         name: moment.name,
         server: moment.server.map(|server| server as u64),
-        site: event.site.map(|site| Site { file: site.file(), line: site.line() }),
+        site: event.site.map(labrt::source_line).map(|(file, line)| Site { file, line }),
         what,
     })
 }

@@ -138,7 +138,11 @@ fn replay_with_steps(test: &Test, first: Outcome) -> Outcome {
 /// If both fail in the same way, the replay's failure replaces the first one, because only a replay
 /// sees the contents of messages. The statistics and the log always remain those of the first run.
 fn merge(mut first: Outcome, again: Outcome) -> Outcome {
-    let is_same = first.failure().is_some() && first.failure() == again.failure();
+    // The messages may differ, because only a replay finds the callers of a helper that locks.
+    let ending = |outcome: &Outcome| {
+        outcome.failed().map(|it| (it.finding.kind, it.failure.time, it.failure.thread.clone()))
+    };
+    let is_same = first.failure().is_some() && ending(&first) == ending(&again);
     let takes_violation = is_same || first.breach().is_none();
     warnings::merge(&mut first.run_mut().warnings, &again.run().warnings);
     // The replay may have traced the first run's violation back to a different server.

@@ -68,8 +68,8 @@ impl Stage {
         stall::set(None);
 
         let Some(site) = stalled_at.get() else { return false };
-        let file = printing::with_slashes(site.file());
-        self.context.explain(format!("a thread of S{server} stalls before {file}:{}", site.line()));
+        let site = labrt::file_and_line(site);
+        self.context.explain(format!("a thread of S{server} stalls before {site}"));
         true
     }
 }

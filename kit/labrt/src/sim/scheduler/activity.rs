@@ -1,13 +1,8 @@
 //! Describes what a simulated thread is doing, for failure reports.
 
-use crate::sim::operation::{CallSite, ThreadOperation};
+use crate::file_and_line;
+use crate::sim::operation::ThreadOperation;
 use crate::sim::thread_table::{Thread, ThreadState};
-
-/// The tester and `story` recognize a source location in a text by `.rs:`, and take the name of the
-/// file from it. So keep the form `FILE:LINE`.
-pub(super) fn file_and_line(site: CallSite) -> String {
-    format!("{}:{}", printing::with_slashes(site.file()), site.line())
-}
 
 /// Describes what a thread is doing, and where. For an RPC, names the method and its call site.
 pub(super) fn describe_activity(thread: &Thread) -> String {

@@ -1,8 +1,8 @@
 //! Detects busy waiting: threads that poll in a loop without blocking.
 
-use super::activity::file_and_line;
 use super::report::most_frequent;
 use super::{OPERATION_NANOS, Scheduler};
+use crate::file_and_line;
 use crate::sim::operation::ThreadOperation;
 
 /// The shortest run for which a warning makes sense, in virtual nanoseconds.

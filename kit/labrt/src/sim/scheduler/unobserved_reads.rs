@@ -2,9 +2,9 @@
 
 use std::sync::{Arc, OnceLock};
 
-use super::activity::file_and_line;
 use super::{MAX_CLOCK_READS_PER_MICRO, Scheduler};
 use crate::backtrace::is_framework;
+use crate::file_and_line;
 use crate::sim::operation::{CallSite, ThreadOperation};
 use crate::sim::{LastAccess, Sim};
 use crate::unobserved::{self, Mode};

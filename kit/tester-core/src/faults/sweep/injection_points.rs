@@ -55,8 +55,7 @@ impl Point<'_> {
         let who = name(self.acting_party());
         let (is_request, method, to) = match *self {
             Point::Thread(StallPoint { site, .. }) => {
-                let file = printing::with_slashes(site.file());
-                return format!("a thread of {who} stalls before {file}:{}", site.line());
+                return format!("a thread of {who} stalls before {}", labrt::file_and_line(site));
             }
             Point::Save(_) if kind == Kind::CrashAfterSave => {
                 return format!("{who} crashes right after a save");

@@ -123,9 +123,7 @@ fn json_line(moment: &EventContext<'_>) -> String {
         server: moment.server.map(|server| server as u64),
         kind: kind.to_owned(),
         fields,
-        site: event.site.map_or(String::new(), |site| {
-            format!("{}:{}", printing::with_slashes(site.file()), site.line())
-        }),
+        site: event.site.map(labrt::file_and_line).unwrap_or_default(),
     }
     .line()
 }
