@@ -1,4 +1,4 @@
-//! `lab explain` shrinks a failed run to a short one with the same failure, and prints its steps.
+//! `lab explain` shrinks a failed run to a short one with the same failure, and prints its report.
 //!
 //! ```console
 //! $ scripts/lab explain figure_8_2C --seed 0x2a
@@ -19,7 +19,7 @@
 //! | `run_spec` | a seed with edits, and its random mutations |
 //! | `trials` | runs trials on all cores |
 //! | `search` | finds a failure, shrinks it, and finds when it becomes inevitable |
-//! | `recorded_run` | the printed text, and what the search adds to the bundle |
+//! | `recorded_run` | a run's report and bundle, and what the search adds to them |
 
 mod options;
 mod recorded_run;
@@ -131,11 +131,8 @@ fn explain(
     trials.set_time_limits(&original, begin + time);
     let mut best = original.clone();
     let show = |recorded: &RecordedRun| {
-        let text = format!(
-            "so far: {}\n{}\n",
-            RecordedRun::describe_size(&recorded.run),
-            recorded.format_steps()
-        );
+        let text =
+            format!("so far: {}\n{}\n", RecordedRun::describe_size(&recorded.run), recorded.report);
         trials.progress.suspend(|| printing::to_stderr(text));
     };
     show(&recorded);
@@ -192,11 +189,12 @@ fn report(
     files::write(options.json.as_deref(), || format!("{figures:#}\n"))?;
     let [original_replay, shortest_replay] = replays;
     let text = format!(
-        "original: {}\nshortest: {}\n\n{}\nthe shortest of {count} runs:\n    {shortest_replay}\n\
-         the original:\n    {original_replay}\n{}",
+        "original: {}\n    {original_replay}\nshortest: {}, after {count} runs\n    \
+         {shortest_replay}\n\n{}{}{}",
         RecordedRun::describe_size(original),
         RecordedRun::describe_size(shortest),
-        recorded.format_steps(),
+        recorded.report,
+        recorded.describe_interval(),
         recorded.timeline_hint()
     );
     stdout::print(printing::escaped_lines(&text).as_bytes())

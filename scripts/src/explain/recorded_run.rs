@@ -1,12 +1,11 @@
-//! Records a failed run's bundle, and formats its trace summary with the results of the search.
+//! Records a failed run's bundle, with the test's report, and adds the results of the search.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use ::story::Length;
 use anyhow::{Context, Result};
-use record::bundle::{FACTS, Facts, LATEST, PAGE, STEPS, STORY};
+use record::bundle::{FAILURE, LATEST, PAGE, STEPS, STORY};
 use record::draft::DraftFolder;
 use record::story::{Risk, Story};
 use toolbox::files::{self, error_context};
@@ -15,8 +14,6 @@ use toolbox::plural::pluralize;
 use super::search::{BISECT_RESOLUTION, CriticalInterval};
 use super::trials::{BundleScope, FailedRun, Trials};
 
-const MAX_MESSAGE_LINES: usize = 12;
-
 /// A failed run with its bundle.
 pub(super) struct RecordedRun<'a> {
     pub(super) run: FailedRun<'a>,
@@ -24,7 +21,8 @@ pub(super) struct RecordedRun<'a> {
     /// Removes a bundle that is not kept.
     draft: DraftFolder,
     scope: BundleScope,
-    metadata: Facts,
+    /// What the test prints about this run.
+    pub(super) report: String,
     summary: Story,
     pub(super) interval: CriticalInterval,
 }
@@ -46,15 +44,14 @@ impl<'a> RecordedRun<'a> {
 
     fn read(run: FailedRun<'a>, draft: DraftFolder, scope: BundleScope) -> Result<Self> {
         let bundle = run.spec.bundle_path(draft.path());
-        let path = bundle.join(FACTS);
-        let metadata = fs::read(&path).and_then(|text| Facts::parse(&text));
-        let metadata = metadata.with_context(|| error_context("read", &path))?;
+        let path = bundle.join(FAILURE);
+        let report = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
         // A run without servers has no trace summary.
         let summary = fs::read(bundle.join(STORY)).ok();
         let summary =
             summary.and_then(|text| serde_json::from_slice(&text).ok()).unwrap_or_default();
         let interval = CriticalInterval::whole_run(&run);
-        Ok(RecordedRun { run, bundle, draft, scope, metadata, summary, interval })
+        Ok(RecordedRun { run, bundle, draft, scope, report, summary, interval })
     }
 
     /// Moves the bundle into a folder of bundles, where it replaces an older one of its name.
@@ -97,28 +94,18 @@ impl<'a> RecordedRun<'a> {
         format!("{rpcs}, {faults} and {time:.3} s in {test}")
     }
 
-    /// Returns the steps and the failure.
-    pub(super) fn format_steps(&self) -> String {
-        let mut lines = ::story::lines(&self.summary, Length::Whole);
-        let message = self.metadata.message.as_deref().unwrap_or_default();
-        let mut message =
-            message.lines().take(MAX_MESSAGE_LINES).map(|it| printing::without_middle(it, 200));
-        let time = self.metadata.time_s.unwrap_or_default();
-        lines.push(format!("FAIL   {time:7.3} {}", message.next().unwrap_or_default()));
-        lines.extend(
-            message.chain(self.summary.place.clone()).map(|line| format!("{:15}{line}", "")),
-        );
+    /// Returns a line about the time at which the failure becomes inevitable, if that is known.
+    pub(super) fn describe_interval(&self) -> String {
         if let Some((from, to)) = self.summary.deciding {
             let [from, to] = [from, to].map(|nanos| nanos as f64 / 1e9);
-            lines.push(format!(
-                "\nThe failure becomes inevitable (>) between {from:.4} and {to:.4} s."
-            ));
+            format!("the failure becomes inevitable between {from:.4} and {to:.4} s\n")
         } else if self.interval.inevitable_at <= BISECT_RESOLUTION
             && self.interval.inevitable_at < self.run.virtual_time
         {
-            lines.push("\nThe failure is inevitable: other random choices do not avoid it.".into());
+            "the failure is inevitable: other random choices do not avoid it\n".to_owned()
+        } else {
+            String::new()
         }
-        lines.join("\n") + "\n"
     }
 
     /// Returns the lines that name the page, and what its bundle lacks.
