@@ -224,6 +224,7 @@ script!(a_raft_without_a_view_gets_a_hint: "no view" => "with a view, the tests 
 
 script!(figure_2_has_no_difference: LEADS, COMMITS, "S0 snapshot T1 v0 L 1@1 c1; S0>S2 Snapshot 1 1 1 = 1 true, T1 1@1 c1,; S0 sleep" =>);
 script!(a_loop_may_make_the_step: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, loop T1 v0, T1 v0 L" =>);
+script!(a_step_may_have_two_elections: "S0 T2 v0" =>);
 script!(a_pre_vote_may_change_nothing: "S0>S1 PreVote 1 0 0 = 0 true,, T1 v0" =>);
 script!(a_lease_may_ignore_a_candidate: LEADS, "S2 T1 v2; S2 T2 v2; S2>S1 Vote 2 0 0 = 1 false,," =>);
 script!(a_new_leader_may_append_a_no_op: "S0 T1 v0; S0>S1 Vote 1 0 0 = 1 true, T1 v0, T1 v0 L [1]" =>);

@@ -84,6 +84,10 @@ impl Comparison {
         if !is_new_term && !is_new_vote || server.answers.values().any(Answer::is_fresh) {
             return None;
         }
+        // A ticker that never releases the lock to wait may start several elections in one step.
+        if after.term > before.term.max(server.heard_term).saturating_add(1) {
+            return None;
+        }
         // One step of an event loop may also have entered the latest term that it has heard of.
         let terms = [before.term, server.heard_term.clamp(before.term, after.term)];
         let allowed =
