@@ -261,7 +261,6 @@ mod tests {
             ("as labelled", "Facts: a in t: b;\n", &split, "a fact or a part of it is empty"),
             ("as labelled", "Facts: a in t: b\n", &split, "lacks the line `Leak: ...`"),
             ("as labelled", "Facts: a in t: b\nFacts: a in u: c\n", &split, "a has facts twice"),
-            ("as labelled", "Facts: a in t, seeds x: b\n", &split, "not a decimal number"),
             ("as labelled", UNKNOWN_CASE, &split, "`Incomplete:` names b, which has no facts"),
         ] {
             let text = format!("Expect: {expect}\nVaries: a\nTests: raft\n{more}\n{diff}");

@@ -143,7 +143,7 @@ fn is_time(value: &str) -> bool {
 }
 
 /// Returns the names and values of the fields of a description, also of those in nested structs.
-/// Leaves out times.
+/// Leaves out times. A role with fields, such as `Follower { .. }`, also has its name as a value.
 ///
 /// ```
 /// let fields = record_text::description::fields("S { config: C { shards: [1, 2] }, shards: {} }");
@@ -157,6 +157,44 @@ pub fn fields(description: &str) -> Vec<(String, &str)> {
 
 /// Like [`fields`], but keeps the times.
 pub fn fields_with_times(description: &str) -> Vec<(String, &str)> {
+    flatten(description, &is_role)
+}
+
+/// Like [`fields`], but each nested struct is a field too, whose value is its name. `Debug` writes a
+/// variant with fields just like a struct, so only a comparison can tell whether that name matters.
+pub fn fields_with_names(description: &str) -> Vec<(String, &str)> {
+    let mut all = flatten(description, &|_, _| true);
+    all.retain(|(_, value)| !is_time(value));
+    all
+}
+
+/// Returns whether a name before braces is surely a variant, as in `role: Follower { .. }`.
+fn is_role(path: &str, name: &str) -> bool {
+    matches!(name, "Follower" | "Candidate" | "Leader") || path.ends_with("role")
+}
+
+/// Returns each `Instant` of a description in nanoseconds, also those in options and collections.
+pub fn instants(description: &str) -> Vec<(String, i64)> {
+    const START: &str = "Instant { nanos: ";
+    let mut all = Vec::new();
+    let mut stack = Vec::from_iter(fields_with_times(description).into_iter().map(|it| (it, 0)));
+    while let Some(((path, text), depth)) = stack.pop() {
+        if let Some(nanos) = text.strip_prefix(START).and_then(|rest| rest.strip_suffix(" }")) {
+            all.extend(nanos.parse().ok().map(|nanos| (path, nanos)));
+        } else if depth < MAX_DEPTH && text.contains(START) {
+            for (step, child) in children(text) {
+                stack.push(((format!("{path}{step}"), child), depth + 1));
+            }
+        }
+    }
+    all
+}
+
+/// `keeps_name` gets the path and the name of each nested struct.
+fn flatten<'a>(
+    description: &'a str,
+    keeps_name: &dyn Fn(&str, &str) -> bool,
+) -> Vec<(String, &'a str)> {
     let mut all = Vec::new();
     let mut stack = vec![(String::new(), description)];
     while let Some((path, text)) = stack.pop() {
@@ -167,7 +205,12 @@ pub fn fields_with_times(description: &str) -> Vec<(String, &str)> {
             _ => Value::parse(text),
         };
         match value {
-            Value::Struct(_, fields) if !is_time(text) && path.matches('.').count() < MAX_DEPTH => {
+            Value::Struct(name, fields)
+                if !is_time(text) && path.matches('.').count() < MAX_DEPTH =>
+            {
+                if !path.is_empty() && keeps_name(&path, name) {
+                    all.push((path.clone(), name));
+                }
                 let inner = fields.into_iter().rev();
                 stack.extend(inner.map(|(name, text)| (child_path(&path, name), text)));
             }

@@ -138,7 +138,7 @@ pub struct Finding {
     /// Where each of these threads waits, as `file:line`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub places: Vec<String>,
-    /// The operations that cannot be linearized.
+    /// The operations that cannot be linearized. Two that contradict each other come first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<Operation>,
     /// The names of the causes that the test has proved, such as `persistence`.

@@ -17,12 +17,12 @@ pub struct PeriodWithoutProgress {
     pub lacks_consensus: bool,
     /// The servers that the test waits for.
     pub behind: Vec<u64>,
-    /// The wait chain, starting at the test. Alternatively, a test call that had no effect and its
-    /// RPCs, or a typical slow operation and its steps.
+    /// The operation that the test waits for; earlier releases list its threads too. Alternatively,
+    /// a test call that had no effect and its RPCs, or a typical slow operation and its steps.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chain: Vec<String>,
     /// Whether the chain is about a call without effect, or about a caller of a killed server. Then
-    /// there are no links, states and threads.
+    /// there are no links and states.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_returned: bool,
     /// Whether the failure is a cycle of waiting threads. Then a report shows only the chain and
@@ -43,14 +43,39 @@ pub struct PeriodWithoutProgress {
     pub stopped: Vec<Link>,
     /// The states of the servers at the end.
     pub fields: Vec<Field>,
-    /// Sentences about the other threads that are stuck, or have ended.
+    /// The `Instant`s of these states that have long passed, as in `deadline: S1 6.10 s ago`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub overdue: Vec<String>,
+    /// Sentences about the threads that have ended. Earlier releases list stuck ones too.
     pub threads: Vec<String>,
-    /// If the chain ends at a blocked thread: a sentence about it that needs no context.
+    /// The source lines at which threads wait.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<Wait>,
+    /// Only from earlier releases: a sentence that repeats the end of the chain.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub chain_end: Option<String>,
     /// If the failure is a cost: a sentence that quotes the longest field of the servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub longest_field: Option<String>,
+}
+
+/// The threads that wait or poll at one source line.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Wait {
+    /// The source line.
+    pub site: String,
+    /// Whose threads these are, such as `S1 S2` or `client 0`.
+    pub owners: String,
+    /// The number of threads. It is 0 for handlers that return after their timeout.
+    pub count: usize,
+    /// What the oldest of them waits in, such as `Condvar::wait` or `a polling loop`.
+    pub what: String,
+    /// When that wait began, if it is known.
+    pub since: Option<u64>,
+    /// The servers that have waited so long, if the others have not.
+    pub since_on: String,
 }
 
 /// The calls of one method from one caller to one server. In a service, the caller and the server

@@ -76,6 +76,20 @@ impl FakeRun {
         }
     }
 
+    /// Ends the run for a thread that has waited at this line since a time in milliseconds.
+    fn waits(&mut self, thread: u64, server: Option<u64>, line: u32, operation: &str, since: u64) {
+        self.add(
+            thread,
+            server,
+            line,
+            What::Alive { operation, since: Some(since * MS), holder: None },
+        );
+    }
+
+    fn table(self) -> Vec<String> {
+        self.lines().into_iter().skip_while(|line| !line.starts_with("threads")).collect()
+    }
+
     fn restart(&mut self, peer: u64) {
         self.fault(Fault::Crash { peer });
         self.fault(Fault::Boot { peer });
@@ -191,8 +205,9 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "at 0.00 s, S0 restarts",
         "no calls, apart from any to an unreachable server",
         "at 10.00 s, S2: commit=2, applied=1",
-        "S2: a thread has waited 6.00 s in recv at a.rs:30",
         "S3: a thread that was started at a.rs:1 has ended",
+        "threads       wait in  since        at",
+        "  2 of S1 S2  recv     4.00 s (S2)  a.rs:30",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -227,13 +242,16 @@ fn hung_handler_report(reply: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_hang_leads_from_the_operation_to_its_handler_and_has_no_idle_threads() {
+fn a_hang_begins_with_the_operation_and_ends_with_its_client_and_handler() {
+    let lines = hung_handler_report(r#"{"ok":true}"#);
+    assert_eq!(lines[0], "test has been waiting since 0.00 s: get(k)");
     let expected = [
-        "test has been waiting since 0.00 s: get(k)",
-        "  - S2 has not answered its Get at a.rs:9, sent at 0.00 s",
-        "  - its handler polls at a.rs:50, 10 times since 1.00 s",
+        "threads       wait in         since   at",
+        "  1 of test   RPC to S2       0.00 s  a.rs:9",
+        "  1 of S2     a polling loop  1.00 s  a.rs:50",
+        "  4 of S0-S3  recv            0.00 s  a.rs:30",
     ];
-    assert_eq!(hung_handler_report(r#"{"ok":true}"#)[..3], expected);
+    assert_eq!(lines[lines.len() - 4..], expected);
 }
 
 #[test]
@@ -315,52 +333,93 @@ fn lost_calls_do_not_count_for_the_reply_that_ends_them() {
 }
 
 #[test]
-fn a_server_that_has_applied_everything_has_only_idle_threads() {
-    for (state, is_named) in [
-        ("commit=4 applied=4", false),
-        ("commit=5 applied=4", true),
-        ("commit=1 applied=1 log=[0, 1, 1] role=Leader", false),
-        ("decided=4 done=4", false),
+fn the_table_begins_with_what_differs_and_folds_the_calls_to_an_unreachable_server() {
+    let mut run = FakeRun::new();
+    run.fault(Fault::Disconnect { peer: 3 });
+    for (thread, line) in [(20, 7), (21, 8), (22, 8), (11, 9)] {
+        let (method, arguments, message) = ("R.Append", "1", thread);
+        run.add(thread, Some(1), line, What::Call { message, method, arguments });
+        run.add(thread, Some(1), line, What::Hit { to: Some(3) });
+    }
+    run.now = 10_000 * MS;
+    for thread in [20, 21, 22, 11] {
+        run.waits(thread, Some(1), 0, "call", 0);
+    }
+    for server in 0..4 {
+        run.waits(30 + server, Some(server), 30, "recv", 100);
+    }
+    for server in [0, 2, 3] {
+        run.waits(10 + server, Some(server), 40, "wait", 9900);
+    }
+    let holder = Some(12);
+    run.add(40, Some(2), 50, What::Alive { operation: "lock", since: Some(9950 * MS), holder });
+    let expected = [
+        "threads          wait in                since   at",
+        "  3 of S0 S2 S3  wait with a lock held  9.90 s  a.rs:40",
+        "  1 of S1        RPC to S3              0.00 s  a.rs:9",
+        "  1 of S2        lock                   9.95 s  a.rs:50",
+        "  4 of S0-S3     recv                   0.10 s  a.rs:30",
+        "  3 of S1        RPC, unreachable       0.00 s  a.rs:7",
+    ];
+    assert_eq!(run.table(), expected);
+}
+
+#[test]
+fn clerks_in_different_functions_have_their_own_rows() {
+    for (line, expected) in [
+        (
+            6,
+            [
+                "  4 of the clients  a polling loop  9.10 s  a.rs:5",
+                "  1 of client 24    a polling loop  9.10 s  a.rs:6",
+            ],
+        ),
+        (5, ["  4 of the clients in acquire ", "  1 of client 24 in release "]),
     ] {
         let mut run = FakeRun::new();
-        run.now = 10_000 * MS;
-        run.state(2, 1, state);
-        run.add_on(2, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
-        assert_eq!(run.report().contains("waited 10.00 s in wait at a.rs:30"), is_named);
+        let clerks = [(20, 5), (21, 5), (22, 5), (23, 5), (24, line)];
+        for (thread, _) in clerks {
+            let text = if thread == 24 { "release()" } else { "acquire()" };
+            run.add(thread, None, 0, What::Caller { name: &format!("client {thread}") });
+            run.add(thread, None, 0, What::Enter { text });
+        }
+        for tenth in 91..100 {
+            run.now = tenth * 100 * MS;
+            clerks.iter().for_each(|&(thread, line)| run.add(thread, None, line, What::Timer));
+        }
+        // Just now, each is in its clerk.
+        clerks.iter().for_each(|&(thread, _)| run.waits(thread, None, 70, "recv", 9900));
+        let rows = run.table();
+        assert!(
+            rows.len() == 3 && rows[1..].iter().zip(expected).all(|(row, it)| row.starts_with(it)),
+            "{rows:#?}"
+        );
     }
 }
 
 #[test]
-fn a_thread_is_not_named_only_because_its_call_is_slow() {
-    // The thread has called S1 before. If it now hangs in a call to S3, S1 gets no more calls.
-    for (to, is_named) in [(1, false), (3, true)] {
-        let mut run = FakeRun::new();
-        let (method, arguments) = ("R.Append", "1");
-        run.call([2, 1], method, arguments, None);
-        run.add_on(2, 7, What::Call { message: 3, method, arguments });
-        run.add_on(2, 7, What::Send { call: 3, end: None, to: Some(to) });
-        run.add_on(2, 7, What::Request { call: 3, message: Some(3), method, arguments });
-        run.now = 10_000 * MS;
-        run.call([0, 1], method, arguments, None);
-        run.state(2, 1, "commit=2 applied=1");
-        run.add_on(2, 7, What::Alive { operation: "call", since: Some(0), holder: None });
-        let text = run.report();
-        assert_eq!(text.contains("S2: a thread has waited 10.00 s"), is_named, "{text}");
+fn the_states_have_variants_with_fields_and_overdue_instants() {
+    let mut run = FakeRun::new();
+    run.call([0, 1], "R.Vote", "1", None);
+    run.now = 10_000 * MS;
+    let at = |millis: u64| format!("Instant {{ nanos: {} }}", millis * MS);
+    for (server, role, task) in [
+        (0, format!("Follower {{ deadline: {} }}", at(4000)), "Busy { job: 1 }"),
+        (1, format!("Follower {{ deadline: {} }}", at(9990)), "Done { job: 1 }"),
+    ] {
+        let sent = format!("[None, Some({})]", at(2000));
+        let text =
+            format!("S {{ role: {role}, task: {task}, log: Log {{ base: 0 }}, sent: {sent} }}");
+        run.state(server, 1, &text);
     }
-}
-
-#[test]
-fn the_idle_workers_of_a_pool_are_not_named() {
-    for (spawned_at, is_named) in [(1, false), (2, true)] {
-        let mut run = FakeRun::new();
-        run.fault(Fault::Boot { peer: 1 });
-        run.add(0, Some(1), spawned_at, What::Spawn { child: 20 });
-        run.now = 10_000 * MS;
-        let alive = |operation, holder| What::Alive { operation, since: Some(0), holder };
-        run.add_on(1, 30, alive("Receiver::recv", None));
-        run.add(20, Some(1), 30, alive("Mutex::lock", Some(11)));
-        assert_eq!(run.report().contains("Mutex::lock"), is_named);
-    }
+    let expected = [
+        "at 10.00 s  S0    S1",
+        "  task      Busy  Done",
+        "equal on S0 S1: role=Follower, task.job=1, log.base=0,",
+        "  sent=[None, Some(2.000 s)]",
+        "role.deadline: S0 6.00 s ago; sent[1]: S0 S1 8.00 s ago",
+    ];
+    assert_eq!(run.lines().last_chunk().unwrap(), &expected.map(str::to_owned));
 }
 
 #[test]
@@ -382,7 +441,7 @@ fn a_hung_thread_is_shown_with_nearby_state_writes() {
         "  - +1.0 ms: another thread changes data at a.rs:40: applied 0 → 1",
         "  - +2.0 ms: the waiting thread changes data at a.rs:25",
     ];
-    assert_eq!(run.lines()[2..6], expected);
+    assert_eq!(run.lines()[1..5], expected);
 }
 
 #[test]
@@ -554,14 +613,10 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
         run.call([from, 2], "Kv.Push", r#"{"shard":1}"#, Some("false"));
         run.send_from_test(0, "Kv.Get", "1");
         run.add(0, None, 9, What::Return { message: 2, reply: Some("false") });
-        for line in [21, 20] {
-            run.add(0, None, line, What::Timer);
-        }
     }
     run.state(0, 40, &state(2, "going"));
     let expected = [
         "test has been waiting since 0.00 s: get(k) in shard 1",
-        "  - it polls at a.rs:20, 16 times since 2.50 s",
         "last changes: S0 config 1 → 2 at 1.00 s",
         "calls and changes that seem to concern shard 1 (all may be correct):",
         "  - S3 at 0.00 s: Push shard=1 ⇒ true from S2 (a.rs:7)",
@@ -578,7 +633,7 @@ fn a_sharded_hang_has_the_history_of_its_shard() {
 }
 
 #[test]
-fn a_recent_call_is_not_blamed_and_last_calls_are_the_newest() {
+fn last_calls_are_the_newest() {
     let mut run = FakeRun::with_groups(&[], 5);
     run.send_from_test(2, "Kv.Put", "1");
     run.add(0, None, 9, What::Return { message: 2, reply: None });
@@ -591,7 +646,7 @@ fn a_recent_call_is_not_blamed_and_last_calls_are_the_newest() {
         run.add(thread, None, 9, What::Alive { operation: "recv", since: None, holder: None });
     }
     let text = run.report();
-    assert!(!text.contains("has not answered") && text.contains("last Put at 2.00 s"), "{text}");
+    assert!(text.contains("last Put at 2.00 s"), "{text}");
 }
 
 #[test]
@@ -798,29 +853,27 @@ fn spinning_caller(is_killed: bool, passes: &[(u32, What<'_>)]) -> Vec<String> {
     for server in 0..4 {
         run.add_on(server, 30, What::Alive { operation: "wait", since: Some(0), holder: None });
     }
-    run.lines()
+    run.table()
 }
 
 #[test]
 fn a_caller_that_spins_gets_its_lines_unless_it_sleeps() {
     let resume = What::Resume { after: "lock" };
     let lines = spinning_caller(false, &[(8, resume), (9, resume)]);
-    assert_eq!(lines[1], "  - it loops at a.rs:8 and at a.rs:9");
+    assert!(
+        lines[1].ends_with("a busy loop  0.00 s  a.rs:8") && lines[2].ends_with(":9"),
+        "{lines:?}"
+    );
     let lines = spinning_caller(false, &[(8, resume), (9, What::Closed)]);
-    assert_eq!(lines[1], "  - it loops at a.rs:9; the channel is closed");
+    assert!(lines[1].ends_with("a busy loop, channel closed  0.00 s  a.rs:9"), "{lines:?}");
     let lines = spinning_caller(false, &[(8, resume), (9, What::Timer)]);
-    assert!(!lines.concat().contains("loops"), "{lines:?}");
+    assert!(!lines.concat().contains("busy"), "{lines:?}");
 }
 
 #[test]
 fn a_caller_of_a_killed_server_gets_the_threads_of_that_server() {
-    let expected = [
-        "S2 was killed, but these of its threads still live:",
-        "  - a thread is waiting in wait at a.rs:30",
-        "at 0.00 s, S2 crashes; faults now: S2 down",
-    ];
-    assert_eq!(spinning_caller(true, &[(9, What::Closed)])[2..], expected);
-    assert!(!spinning_caller(false, &[(9, What::Closed)]).concat().contains("killed"));
+    let lines = spinning_caller(true, &[(9, What::Closed)]);
+    assert!(lines[2].starts_with("  4 of S0-S3 "), "{lines:?}");
 }
 
 #[test]
@@ -1037,50 +1090,6 @@ fn polls_take_one_line_and_the_fields_that_differ_follow_the_refused_calls() {
     assert!(text.find("limit=5") < text.find("calls since"), "{text}");
     let end = "⇒ S1: false; sent at a.rs:9\nat 10.00 s  S1  S3\n  num       1   2";
     assert!(text.ends_with(end), "{text}");
-}
-
-#[test]
-fn a_blocked_thread_ends_the_report_and_folds_only_the_calls_that_succeed() {
-    let mut run = FakeRun::new();
-    for _ in 0..100 {
-        run.now += 100 * MS;
-        run.call([0, 1], "R.Append", r#"{"prev":7}"#, Some(r#"{"term":4,"ok":true}"#));
-        run.call([0, 2], "R.Append", r#"{"prev":5}"#, Some(r#"{"term":4,"ok":false}"#));
-    }
-    run.state(2, 40, "S { applied: 1 }");
-    run.add_on(2, 60, What::Alive { operation: "Sender::send", since: Some(0), holder: None });
-    for server in [0, 1, 3] {
-        run.add_on(server, 30, What::Alive { operation: "sleep", since: None, holder: None });
-    }
-    let expected = [
-        "recent calls, counted since 0.00 s:",
-        "100× S0 → S1 Append, one per 100 ms ⇒ ok=true",
-        "100× S0 → S2 Append, one per 100 ms",
-        "  prev=5 ⇒ 100× term=4, ok=false",
-        "  sent at a.rs:7",
-        "at 10.00 s, S2: applied=1",
-        "S2: a thread has waited 10.00 s in Sender::send at a.rs:60",
-    ];
-    assert_eq!(run.lines(), expected);
-}
-
-#[test]
-fn a_long_report_repeats_the_end_of_its_wait_chain() {
-    for (field_count, is_repeated) in [(1, false), (20, true)] {
-        let mut run = FakeRun::new();
-        run.add(0, None, 0, What::Operation { text: "get(k)" });
-        run.now = 10_000 * MS;
-        for server in 0..4 {
-            let fields = Vec::from_iter((0..field_count).map(|n| format!("f{n}: {server}")));
-            run.state(server, 40, &format!("S {{ {} }}", fields.join(", ")));
-            let holder = None;
-            run.add_on(server, 60, What::Alive { operation: "recv", since: Some(0), holder });
-        }
-        run.add(0, None, 9, What::Alive { operation: "lock", since: Some(0), holder: Some(12) });
-        let text = run.report();
-        let end = "S2: a thread has waited 10.00 s in recv at a.rs:60";
-        assert_eq!(text.ends_with(end), is_repeated, "{text}");
-    }
 }
 
 #[test]

@@ -52,11 +52,7 @@ impl Job<'_> {
     pub fn fail(&self, check: Check, finding: Finding, message: String) -> ! {
         let mut threads = Vec::new();
         for program in [&self.coordinator].into_iter().chain(&self.workers) {
-            let who =
-                if program.who == Actor::Coordinator { "the coordinator" } else { "a worker" };
-            threads.extend(
-                program.threads().iter().map(|text| (program.who, format!("{who} {text}"))),
-            );
+            threads.extend(program.threads().into_iter().map(|thread| (program.who, thread)));
         }
         self.machine.outputs();
         let lock_holder = self.coordinator.describe_lock_holder();

@@ -167,15 +167,11 @@ impl Program {
         }
     }
 
-    /// Describes where the process's threads are blocked in the code under test.
-    pub fn threads(&self) -> Vec<String> {
-        let mut lines = Vec::new();
-        for thread in self.process.get().map(|process| process.threads()).unwrap_or_default() {
-            if is_under_test(&thread.place) {
-                lines.push(thread.text);
-            }
-        }
-        lines
+    /// Returns the process's threads that are blocked in the code under test.
+    pub fn threads(&self) -> Vec<labrt::Waiter> {
+        let mut threads = self.process.get().map(|process| process.threads()).unwrap_or_default();
+        threads.retain(|thread| is_under_test(&thread.place));
+        threads
     }
 
     /// Describes the coordinator's thread that holds the lock of its state, if one does.
@@ -185,7 +181,7 @@ impl Program {
         self.machine.record_state();
         let (holder, site) = labrt::sync::blocker()?;
         let activity = &threads.iter().find(|it| it.thread == holder)?.text;
-        let taken_at = format!("{}:{}", printing::with_slashes(site.file()), site.line());
+        let taken_at = labrt::file_and_line(site);
         Some(format!("the coordinator holds its lock (taken at {taken_at}) while it {activity}"))
     }
 }

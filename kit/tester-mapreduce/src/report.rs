@@ -6,12 +6,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use printing::without_middle;
 use story::{message, plain, state_changes};
 use tester::Context;
-use tester::unstable::CustomReport;
+use tester::unstable::{CustomReport, Wait};
 
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
-use crate::journal::{self, Actor, Call, Ending, Event, Journal, LATE_CALL_SECS, Step};
+use crate::journal::{Actor, Call, Ending, Event, Journal, LATE_CALL_SECS, Step};
 use crate::outputs::{counted, output_names};
 use crate::plan::FileMode;
 use crate::process::Machine;
@@ -34,10 +34,6 @@ const LINE_CHARS: usize = 45;
 const MESSAGE_CHARS: usize = 70;
 const FIELD_CHARS: usize = 90;
 
-/// A worker is polling for a task if it got this many replies in the last `POLLING_SECS`.
-const POLLING_CALLS: usize = 3;
-const POLLING_SECS: f64 = 10.0;
-
 /// What a failed check has seen. It is empty after a panic, or if the simulator has ended the run.
 #[derive(Clone, Default)]
 pub(crate) struct Failure {
@@ -45,8 +41,8 @@ pub(crate) struct Failure {
     pub(crate) message: String,
     /// The first lines in which two outputs differ.
     pub(crate) difference: String,
-    /// Each blocked thread's process, and a line that says where it waits.
-    pub(crate) threads: Vec<(Actor, String)>,
+    /// Each blocked thread, with its process.
+    pub(crate) threads: Vec<(Actor, labrt::Waiter)>,
     /// A line about the thread that holds the lock of the coordinator's state.
     pub(crate) lock_holder: Option<String>,
 }
@@ -93,6 +89,11 @@ pub(crate) fn build(
         }
         used += view.rows(&report.fact);
     }
+    if view.is_hang && !failure.threads.is_empty() {
+        report.waits = waits(&failure.threads);
+        // `SCREEN_ROWS` leaves a spare row, which the table's heading takes.
+        used += report.waits.len();
+    }
     let is_race_test = machine.stalls.with(|stalls| stalls.is_some());
     for text in view.format_body(failure, is_race_test, used) {
         report.lines.extend(text.lines().map(|line| view.short(line)));
@@ -101,6 +102,30 @@ pub(crate) fn build(
     let worker = view.actors.iter().find(|who| matches!(who, Actor::Worker(_)));
     report.search = line.map(str::to_owned).or(worker.map(|worker| format!("\"{worker}\"")));
     report
+}
+
+/// Groups the threads by the line at which they wait, the longest wait first.
+fn waits(threads: &[(Actor, labrt::Waiter)]) -> Vec<Wait> {
+    let mut threads = Vec::from_iter(threads);
+    threads.sort_by_key(|(_, thread)| thread.since);
+    let mut rows: Vec<Wait> = Vec::new();
+    for (who, thread) in threads {
+        if let Some(row) = rows.iter_mut().find(|row| row.site == thread.place) {
+            row.count += 1;
+            if row.owners != who.to_string() {
+                "the workers".clone_into(&mut row.owners);
+            }
+            continue;
+        }
+        let mut row = Wait::default();
+        row.site.clone_from(&thread.place);
+        row.owners = who.to_string();
+        row.count = 1;
+        row.what = thread.operation.to_owned();
+        row.since = Some(thread.since.as_nanos() as u64);
+        rows.push(row);
+    }
+    rows
 }
 
 /// The part of a job that a report shows.
@@ -147,10 +172,6 @@ impl<'a> ReportView<'a> {
             end.extend(self.format_state(failure.lock_holder.is_some()));
         }
         end.extend(failure.lock_holder.clone().filter(|_| self.is_hang));
-        let mut threads = failure.threads.clone();
-        // The coordinator's other threads only wait for that lock.
-        threads.retain(|(who, _)| *who != Actor::Coordinator || failure.lock_holder.is_none());
-        end.extend(self.format_threads(&threads));
         end.extend(self.printed_lines());
         if !are_watched() {
             end.push(
@@ -186,31 +207,6 @@ impl<'a> ReportView<'a> {
             rows += printing::wrap(&line, printing::MIN_COLUMNS).lines().count();
         }
         rows
-    }
-
-    /// Says where the threads of a job that does not end are blocked.
-    fn format_threads(&self, threads: &[(Actor, String)]) -> Option<String> {
-        let is_pending = |step: &Step| step.call().is_some_and(|call| call.reply.is_none());
-        let done = self.steps.iter().rfind(|step| matches!(step.what, Event::Done(_)));
-        let is_blocked = self.steps.iter().any(is_pending)
-            || done.is_none_or(|step| matches!(step.what, Event::Done(None)));
-        // A worker that polls sleeps between its calls, which does not explain the hang. But if it
-        // has several threads, one may poll while another is deadlocked.
-        let is_idle = |who: Actor| match who {
-            Actor::Coordinator => !is_blocked,
-            _ => self.is_polling(who) && threads.iter().filter(|it| it.0 == who).count() == 1,
-        };
-        let stuck = threads.iter().filter(|(who, _)| !is_idle(*who)).map(|(_, line)| line.as_str());
-        let lines = Vec::from_iter(BTreeSet::from_iter(stuck).into_iter().take(SHOWN_LINES));
-        self.is_hang.then(|| lines.join("\n"))
-    }
-
-    /// Returns whether a worker still calls the coordinator, apart from heartbeats.
-    fn is_polling(&self, who: Actor) -> bool {
-        let since = journal::now() - POLLING_SECS;
-        let recent = self.steps.iter().filter(|step| step.who == who && step.at > since);
-        let is_poll = |call: &&Call| call.reply.is_some() && !self.tasks.is_heartbeat(call);
-        recent.filter_map(Step::call).filter(is_poll).count() >= POLLING_CALLS
     }
 
     /// Formats the stall of a coordinator's thread that may explain the failure.

@@ -1,5 +1,6 @@
 //! What the labs' own harnesses need beyond the interface. It may change in any release.
 
+pub use record::progress::Wait;
 pub use tester_core::run::annotations::{
     note_access, note_call, note_caller, note_client, note_detail, note_interrupted_write,
     note_operation, note_rejection, note_without_key, trace_call,

@@ -117,6 +117,7 @@ fn a_trace_summary_round_trips() {
         ("9c8ef891/no-rpcs", true),
         ("ac362291/cost", true),
         ("ac362291/blocked", true),
+        ("waits", true),
     ] {
         let stored = read(bundle, "story.json");
         let story: record::story::Story = serde_json::from_str(&stored).unwrap();

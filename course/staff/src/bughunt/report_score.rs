@@ -22,7 +22,7 @@ use crate::catalogue::{Patch, ReportCase, ReportCases, TestFilter};
 use crate::copies;
 
 /// The default number of seeds within which the test of a case must fail.
-const MAX_SEEDS: u64 = 100;
+const MAX_SEEDS: u64 = 500;
 
 const COLUMNS: [&str; 3] = ["alone", "with a leak", "with a second bug"];
 
@@ -204,15 +204,13 @@ impl Scorer<'_> {
         self.runner.checks_state = case.checks_state;
         self.cases += 1;
         let mut row = format!("| {} |", case.name());
-        let mut likely_seeds = case.seeds.clone();
         for (column, (name, switches)) in (0..self.complete_by_column.len()).zip(columns) {
-            let failure = self.save_report(&name, test, &switches, &likely_seeds)?;
+            let failure = self.save_report(&name, test, &switches)?;
             if column == 0 {
                 stored.set(case, failure.as_ref());
             }
             let mut lacking = Vec::new();
-            if let Some((seed, report)) = failure {
-                likely_seeds.insert(0, seed);
+            if let Some((_, report)) = failure {
                 for fact in case.facts.iter().filter(|it| !facts::has_fact(&report, it, functions))
                 {
                     lacking.push(fact.text.replace('|', "or"));
@@ -251,7 +249,6 @@ impl Scorer<'_> {
         name: &str,
         test: &Test,
         switches: &str,
-        likely_seeds: &[u64],
     ) -> Result<Option<(u64, String)>> {
         // The width and the paths are those that a student sees. A backtrace is slow, and would
         // name functions that the report lacks.
@@ -268,8 +265,7 @@ impl Scorer<'_> {
             start: self.options.first_seed,
             count: self.options.seeds.unwrap_or(MAX_SEEDS),
         };
-        let others = (0..seeds.count).map(|offset| seeds.nth(offset));
-        for seed in likely_seeds.iter().copied().chain(others) {
+        for seed in (0..seeds.count).map(|offset| seeds.nth(offset)) {
             // One run per process, because a batch prints a different report.
             if let Some(failed) = search::run_seed(&self.runner, &test, seed)? {
                 files::write(Some(&path), || format!("SPLIT={switches}\n{}", failed.output))?;

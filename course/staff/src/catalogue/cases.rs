@@ -4,15 +4,15 @@
 //! facts, with semicolons between them.
 //!
 //! ```text
-//! Facts: applier-stops in deposed_leaders_with_snapshots_X: S4; last_applied + 201; fn applier
+//! Facts: applier-stops in deposed_leaders_with_snapshots_X: last_applied; fn applier
 //! Facts: raft-2c:4 in second_votes_X without views: twice vote_granted=true; restarts
 //! Leak: raft-2a:9
 //! Second: raft-2a:7
 //! Incomplete: applier-stops+leak raft-2c:4-no-views
 //! ```
 //!
-//! bughunt tries 100 seeds, and reads the report of the first one that fails. If the failure is
-//! rare, name seeds to try first: write `, seeds 98 12` before the colon. With `without views`
+//! bughunt reads the report of the first seed that fails, counting from 1. No case chooses its seed,
+//! so a fact must hold for any seed. With `without views`
 //! after the test's name, the case runs with `LAB_VIEWS=0`, and its name ends in `-no-views`.
 //!
 //! bughunt also runs each case with the bug of `Leak:`, and then with the bug of `Second:`.
@@ -28,7 +28,7 @@
 //!
 //! The report's footer, its repeated headline and the line `fields not shown` do not count. A
 //! single word often matches a correct step too. So let a fact name a change together with its
-//! step, as in `restarts + commit_index 0 →`.
+//! step, as in `restarts + commit_index + →`.
 //!
 //! Every case has one more fact. If its report says that a server breaks a rule, the report must
 //! cite a function that contains the bug's switch. `Cites a caller:` exempts the cases whose report
@@ -58,8 +58,6 @@ pub(crate) struct ReportCases {
 pub(crate) struct ReportCase {
     pub(crate) switch: String,
     pub(crate) test: String,
-    /// The seeds to try first, if the failure is rare.
-    pub(crate) seeds: Vec<u64>,
     pub(crate) checks_state: bool,
     pub(crate) facts: Vec<Fact>,
 }
@@ -96,13 +94,10 @@ impl ReportCase {
         const SYNTAX_ERROR: &str = "the form is `BUG in TEST: FACT; FACT`";
         let (run, facts) = line.split_once(": ").context(SYNTAX_ERROR)?;
         let (switch, test) = run.split_once(" in ").context(SYNTAX_ERROR)?;
-        let (test, seeds) = test.split_once(", seeds ").unwrap_or((test, ""));
-        let seeds: Result<_, _> = seeds.split_whitespace().map(str::parse).collect();
         let without_views = test.strip_suffix(" without views");
         Ok(ReportCase {
             switch: switch.trim().to_owned(),
             test: without_views.unwrap_or(test).trim().to_owned(),
-            seeds: seeds.context("a seed is not a decimal number")?,
             checks_state: without_views.is_none(),
             facts: facts.split(';').map(Fact::parse).collect::<Result<_>>()?,
         })

@@ -58,7 +58,9 @@ pub(super) fn summarize(progress: &Progress) -> PeriodWithoutProgress {
         StuckKind::Slow => slow(&mut sections),
         StuckKind::CostlyService => costly_service(&mut sections),
         StuckKind::StuckService => stuck_service(&mut sections),
-        StuckKind::StuckPeers => stuck_peers(&mut sections),
+        StuckKind::StuckPeers => {
+            stuck_peers(&mut sections, progress.finding.kind == FailureKind::TooCostly);
+        }
     }
     sections.fold_routine_calls();
     sections.period
@@ -72,42 +74,50 @@ fn no_effect(sections: &mut Sections, mut calls: Vec<Vec<String>>) {
 
 /// A server that is down has no state, and its last calls do not explain the wait.
 fn killed_server(sections: &mut Sections, server: u64) {
-    sections.add_wait_chain();
+    sections.add_awaited();
     sections.add_survivors(server);
     sections.prefer_slow_operation();
     sections.period.has_returned = true;
 }
 
-/// A deadlock's message already lists the threads, whose locks make the states unreadable.
+/// A deadlock's locks make the states unreadable. Its message lists the threads of a cycle.
 fn deadlock(sections: &mut Sections) {
-    sections.add_wait_chain();
+    sections.add_awaited();
     sections.add_calls();
+    if !sections.period.is_cycle {
+        sections.add_threads();
+    }
 }
 
 fn slow(sections: &mut Sections) {
-    sections.add_all_waits();
+    sections.add_awaited();
     sections.add_states();
     sections.add_calls();
     sections.prefer_slow_operation();
 }
 
 fn costly_service(sections: &mut Sections) {
-    sections.add_all_waits();
+    sections.add_awaited();
     sections.add_longest_field();
     sections.add_states();
     sections.add_service_calls();
 }
 
 fn stuck_service(sections: &mut Sections) {
-    sections.add_all_waits();
+    sections.add_awaited();
+    sections.add_writes();
+    sections.add_threads();
     sections.add_config_changes();
     sections.add_shard_history();
     sections.add_states();
     sections.add_service_calls();
 }
 
-fn stuck_peers(sections: &mut Sections) {
-    sections.add_all_waits();
+fn stuck_peers(sections: &mut Sections, is_costly: bool) {
+    sections.add_awaited();
+    if !is_costly {
+        sections.add_threads();
+    }
     sections.add_states();
     sections.add_peer_calls();
 }

@@ -41,16 +41,16 @@ impl Loops {
         }
     }
 
-    /// Says where a thread loops, if it does.
-    pub(super) fn describe(&self, thread: u64) -> Option<String> {
+    /// Returns the call sites of a thread's loop, and whether it finds a closed channel at each.
+    pub(super) fn sites(&self, thread: u64) -> Vec<(&str, bool)> {
         let mut sites = Vec::new();
-        for (site, passes) in self.0.get(&thread)?.iter().filter(|it| it.1.count >= MIN_PASSES) {
-            if passes.finds_closed_channel {
-                return Some(format!("at {site}; the channel is closed"));
+        for (site, passes) in self.0.get(&thread).into_iter().flatten() {
+            if passes.count >= MIN_PASSES && passes.finds_closed_channel {
+                return vec![(site, true)];
+            } else if passes.count >= MIN_PASSES && sites.len() < MAX_SITES {
+                sites.push((site.as_str(), false));
             }
-            sites.push(format!("at {site}"));
         }
-        sites.truncate(MAX_SITES);
-        (!sites.is_empty()).then(|| sites.join(" and "))
+        sites
     }
 }

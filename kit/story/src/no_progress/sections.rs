@@ -4,11 +4,11 @@ use record::FailureKind;
 use record::progress::{Link, PeriodWithoutProgress};
 
 use super::operations::Operation;
-use super::wait_chains::WaitReporter;
 use super::{LONG_WAIT_NANOS, Progress};
-use crate::text::heuristics;
 use crate::text::rejections::rejection;
+use crate::text::servers::server_list;
 use crate::text::state_table::Fields;
+use crate::text::{fmt_secs, heuristics};
 
 pub(super) struct Sections<'a> {
     pub(super) period: PeriodWithoutProgress,
@@ -28,39 +28,53 @@ impl<'a> Sections<'a> {
         period.situation.extend(faults.describe(*end));
         let mut waiters = finding.threads.iter().filter_map(|id| threads.live.get(id));
         period.is_cycle =
-            finding.kind == FailureKind::Deadlock && waiters.any(|it| it.blocked_on.is_some());
+            finding.kind == FailureKind::Deadlock && waiters.any(|it| it.holder.is_some());
         let cutoff = end.saturating_sub(LONG_WAIT_NANOS.max((end - period_start) / 4));
         Sections { period, progress, followed: threads.first_pending(), cutoff }
     }
 
-    /// Adds the servers and the threads that the test waits for.
-    pub(super) fn add_wait_chain(&mut self) -> WaitReporter<'a> {
-        let Progress { finding, threads, loops, rpc_stats, end, .. } = self.progress;
-        self.period.behind.clone_from(&finding.servers);
-        let mut waits = WaitReporter { threads, loops, rpc_stats, end: *end, reported: vec![] };
-        if let Some((thread, operation)) = self.followed {
-            self.period.chain = waits.describe_chain(thread, operation);
-            self.period.chain_end = waits.describe_chain_end();
-        }
-        waits
+    /// Adds the servers and the operation that the test waits for.
+    pub(super) fn add_awaited(&mut self) {
+        self.period.behind.clone_from(&self.progress.finding.servers);
+        let Some((_, operation)) = self.followed else { return };
+        let more = match self.progress.threads.pending().count() - 1 {
+            0 => String::new(),
+            count => format!(" ({count} more pending)"),
+        };
+        let Operation { client, since, shard, .. } = operation;
+        let shard = shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
+        let (since, name) = (fmt_secs(*since), operation.name());
+        self.period.chain =
+            vec![format!("{client} has been waiting since {since}: {name}{shard}{more}")];
     }
 
-    /// Adds the wait chain, the writes around its last thread, and the other stuck threads.
-    pub(super) fn add_all_waits(&mut self) {
-        let Progress { threads, write_logs, states, end, .. } = self.progress;
-        let waits = self.add_wait_chain();
-        if let Some(thread) = waits.reported.last()
-            && let Some(site) = threads.live.get(thread).and_then(|live| live.site.as_ref())
+    /// Adds the writes around the thread that the followed operation waits for.
+    pub(super) fn add_writes(&mut self) {
+        let Progress { threads, write_logs, end, .. } = self.progress;
+        if let Some((first, operation)) = self.followed
+            && let thread = threads.last_in_chain(first, operation)
+            && let Some(site) = threads.live.get(&thread).and_then(|live| live.site.as_ref())
             && let Some((file, _)) = site.rsplit_once(':')
         {
-            self.period.history.extend(write_logs.describe(*thread, file, *end));
+            self.period.history.extend(write_logs.describe(thread, file, *end));
         }
-        let suspects = if threads.operations.has_clients { &[] } else { &self.period.behind[..] };
-        self.period.threads = waits.other_waits(suspects, states, self.cutoff);
     }
 
+    /// Adds the threads that wait, and the background threads that have ended.
+    pub(super) fn add_threads(&mut self) {
+        self.period.waits = self.progress.waits(None);
+        for (site, ids) in self.progress.threads.exited_by_spawn_site() {
+            let who = server_list(ids);
+            self.period
+                .threads
+                .push(format!("{who}: a thread that was started at {site} has ended"));
+        }
+    }
+
+    /// Adds the threads that wait, together with those that a killed server has left.
     pub(super) fn add_survivors(&mut self, server: u64) {
-        self.period.history.push(self.progress.threads.describe_survivors(server));
+        self.period.history.push(vec![format!("S{server} was killed")]);
+        self.period.waits = self.progress.waits(Some(server));
         self.period.behind = vec![server];
     }
 
@@ -104,6 +118,13 @@ impl<'a> Sections<'a> {
         let shard = self.followed.and_then(|(_, it)| it.shard);
         let fields = Fields::new(shard, finding.index, finding.key.as_slice());
         self.period.fields = states.fields(fields, &is_shown, faults, *end);
+        if !self.progress.stops_clocks && !self.progress.is_about_cost() {
+            // If no server ever calls, a timer may be too long, or restart before it expires.
+            let is_silent =
+                self.progress.rpc_stats.keys().next().is_none() && self.followed.is_none();
+            self.period.overdue =
+                states.overdue(&|id| !faults.is_down(id), &changes.boot_times, is_silent);
+        }
         if is_in_groups {
             self.period.fields.retain(|field| {
                 let is_empty = field.values.iter().all(|(_, it)| it == "{}" || it == "[]");
@@ -162,13 +183,12 @@ impl<'a> Sections<'a> {
         }
     }
 
-    /// If an operation has been timed, its steps replace the wait chain and the states.
+    /// If an operation has been timed, its steps replace the awaited operation and the states.
     pub(super) fn prefer_slow_operation(&mut self) {
         // A limit for a single operation names its key.
         let is_single = self.progress.finding.key.is_some();
         if let Some(steps) = self.progress.profiler.describe(is_single) {
             self.period.chain = steps;
-            self.period.chain_end = None;
             self.period.fields.clear();
         }
     }

@@ -7,11 +7,14 @@ use record::description;
 use record::progress::Field;
 use record::step::Step;
 
-use super::MILLISECOND;
 use super::faults::Faults;
-use crate::text::heuristics::{Counter, counter_kind};
+use super::{LONG_WAIT_NANOS, MILLISECOND};
+use crate::text::servers::servers_by_value;
 use crate::text::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
-use crate::text::{WIDE_LIST_BYTES, payload};
+use crate::text::{WIDE_LIST_BYTES, fmt_secs, payload};
+
+/// The number of overdue fields that a report shows. Each entry of a log may have one.
+const MAX_OVERDUE: usize = 6;
 
 /// Chooses servers by their numbers.
 type IsShown<'a> = &'a dyn Fn(u64) -> bool;
@@ -19,6 +22,7 @@ type IsShown<'a> = &'a dyn Fn(u64) -> bool;
 #[derive(Debug, Default)]
 struct State {
     read_at: u64,
+    text: String,
     values: Vec<(String, String)>,
     /// The fields that the server's view adds at the end.
     view: String,
@@ -38,6 +42,7 @@ impl States {
     pub(super) fn record(&mut self, step: &Step<'_>, peer: u64, text: &str) -> Vec<[String; 3]> {
         let state = self.servers.entry(peer).or_default();
         state.read_at = step.t;
+        text.clone_into(&mut state.text);
         let earlier = std::mem::take(&mut state.values);
         let mut changes = Vec::new();
         for (name, text) in description::fields(text) {
@@ -61,15 +66,6 @@ impl States {
 
     pub(super) fn value(&self, server: u64, name: &str) -> Option<&str> {
         Some(&self.servers.get(&server)?.values.iter().find(|it| it.0 == name)?.1)
-    }
-
-    /// Returns whether a server's state shows entries that are committed, but not applied.
-    pub(super) fn has_backlog(&self, server: u64) -> bool {
-        let Some(State { values, .. }) = self.servers.get(&server) else { return false };
-        let number =
-            |kind| values.iter().find(|it| counter_kind(&it.0) == Some(kind))?.1.parse().ok();
-        let numbers: Option<(u64, u64)> = number(Counter::Applied).zip(number(Counter::Commit));
-        numbers.is_some_and(|(applied, commit)| applied < commit)
     }
 
     pub(super) fn record_save(&mut self, server: u64, state: u64, snapshot: u64) {
@@ -99,6 +95,38 @@ impl States {
             .then(|| format!("the longest field is on S{id}: {name}={contents}"))
     }
 
+    /// Lists the `Instant`s that had long passed when their states were read. The time of the latest
+    /// heartbeat is always in the past, so a recent one says nothing. Neither does the time of the
+    /// server's start. `lists_all` lists these too, and those in the future.
+    pub(super) fn overdue(
+        &self,
+        is_shown: IsShown,
+        boot_times: &BTreeMap<u64, u64>,
+        lists_all: bool,
+    ) -> Vec<String> {
+        let mut fields: BTreeMap<String, Vec<(u64, String)>> = BTreeMap::new();
+        for (id, state) in self.shown(is_shown) {
+            for (name, nanos) in description::instants(&state.text) {
+                let age = (state.read_at as i64).saturating_sub(nanos);
+                let is_start =
+                    boot_times.get(&id).is_some_and(|&t| nanos <= (t + MILLISECOND) as i64);
+                if lists_all || age >= LONG_WAIT_NANOS as i64 && !is_start {
+                    let span = fmt_secs(age.unsigned_abs());
+                    let when = if age < 0 { format!("in {span}") } else { format!("{span} ago") };
+                    fields.entry(name).or_default().push((id, when));
+                }
+            }
+        }
+        let mut lines = Vec::new();
+        for (name, times) in fields.iter().take(MAX_OVERDUE) {
+            let times = servers_by_value(times.iter().map(|(id, when)| (*id, when.as_str())));
+            let times = Vec::from_iter(times.iter().map(|(who, when)| format!("{who} {when}")));
+            lines.push(format!("{name}: {}", times.join(", ")));
+        }
+        lines.extend((fields.len() > MAX_OVERDUE).then(|| "and more".to_owned()));
+        lines
+    }
+
     /// Returns the fields of these states, and marks those that could not be read at `end`.
     pub(super) fn fields(
         &self,
@@ -113,9 +141,7 @@ impl States {
             } else if state.read_at + MILLISECOND < end {
                 fields.mark(id, "locked", state.read_at);
             }
-            for (name, value) in &state.values {
-                fields.add(id, name, value);
-            }
+            fields.add_description(id, &state.text);
         }
         for (&id, [state, snapshot]) in self.persisted_sizes.iter().filter(|it| is_shown(*it.0)) {
             fields.add(id, "saved state", &format!("{state} bytes"));

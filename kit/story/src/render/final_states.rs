@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use record::description;
 use record::story::Story;
 
 use crate::selection::evidence::Evidence;
@@ -33,9 +32,7 @@ pub(crate) fn add(story: &mut Story, run: &Run, chosen: &[usize], evidence: &Evi
         } else if server.read_at + LATE_NANOS < run.steps.end {
             fields.mark(id, "", server.read_at);
         }
-        for (name, value) in description::fields(state) {
-            fields.add(id, &name, value);
-        }
+        fields.add_description(id, state);
         story.seen.push((id, server.read_at));
     }
     story.fields = fields.finish();

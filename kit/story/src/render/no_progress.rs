@@ -1,4 +1,4 @@
-//! Prints the summary of a stuck run: waits, RPC statistics and server states.
+//! Prints the summary of a stuck run: RPC statistics and server states.
 //!
 //! It reads only the stored [`PeriodWithoutProgress`], whose sections `no_progress/kinds.rs` has chosen.
 
@@ -12,18 +12,14 @@ use crate::text::servers::{describe_groups, server_list, servers_by_value};
 use crate::text::wrap::{bullets, paragraph, wrap_after};
 use crate::text::{Annotate, Length, WIDTH, fmt_secs, state_table};
 
-/// Approximate line budgets for the sections of a failure report.
+/// The approximate number of lines for the calls in a failure report.
 const CALL_LINES: usize = 7;
-const THREAD_LINES: usize = 2;
 
 /// The number of a service's links that a report shows, and of its earlier calls that it names.
 const MAX_SERVICE_LINKS: usize = 7;
 const MAX_EARLIER_CALLS: usize = 3;
 
 const MAX_SIMILAR_LINKS: usize = 4;
-
-/// With more lines after it, the wait chain leaves a terminal of 24 rows. A report then repeats its end.
-const MAX_LINES_AFTER_CHAIN: usize = 15;
 
 /// A link that is only named keeps a reply of up to this many bytes, such as `Err="NotReady"`.
 const MAX_BRIEF_REPLY_LEN: usize = 24;
@@ -32,8 +28,8 @@ const MAX_BRIEF_REPLY_LEN: usize = 24;
 type Block = (String, Vec<String>);
 
 /// Prints the sections in the order from context to finding, because a terminal shows only the end
-/// of a long report: the wait chain, the history, the situation, the calls and the states, and then
-/// the blocked threads and the longest field.
+/// of a long report: the awaited operation, the history, the situation, the calls and the states.
+/// The [table of waiting threads](super::waits) follows them.
 pub(crate) fn lines(
     story: &Story,
     period: &PeriodWithoutProgress,
@@ -65,11 +61,10 @@ pub(crate) fn lines(
         lines.extend(call_lines(period, story.end, length, annotate));
         lines.extend(state_table::lines(&heading, &period.fields, length));
     }
-    let is_chain_far = lines.len() > bullets(&period.chain).len() + MAX_LINES_AFTER_CHAIN;
-    let chain_end = period.chain_end.iter().filter(|_| is_chain_far);
-    let max_threads = if length == Length::Core { THREAD_LINES } else { usize::MAX };
-    let threads = period.threads.iter().take(max_threads);
-    for sentence in threads.chain(chain_end).chain(&period.longest_field) {
+    if !period.overdue.is_empty() {
+        lines.extend(paragraph("", &period.overdue.join("; ")));
+    }
+    for sentence in period.threads.iter().chain(&period.longest_field) {
         lines.extend(paragraph("", &annotate(sentence)));
     }
     lines

@@ -4,7 +4,7 @@ use printing::{escaped, without_middle};
 use record::story::{Passage, Story};
 
 use crate::collections;
-use crate::render::final_states;
+use crate::render::{final_states, waits};
 use crate::text::wrap::wrap_after;
 use crate::text::{Annotate, Length, WIDTH, fmt_time};
 
@@ -21,14 +21,21 @@ pub struct Block {
     pub is_marked: bool,
 }
 
-/// Formats a trace summary for a report. `annotate` adds functions to the source lines in a text.
+/// Formats a trace summary for a report, without its [`waiting_threads`]. `annotate` adds functions
+/// to the source lines in a text.
 pub fn blocks(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<Block> {
     format(story, Length::Core, annotate)
 }
 
-/// Formats a trace summary. An empty summary has no lines.
+/// Formats the table that ends the report of a stuck run.
+pub fn waiting_threads(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<String> {
+    waits::lines(story, Length::Core, annotate)
+}
+
+/// Formats a whole trace summary. An empty summary has no lines.
 pub fn lines(story: &Story, length: Length) -> Vec<String> {
-    format(story, length, &str::to_owned).into_iter().flat_map(|block| block.rows).collect()
+    let rows = format(story, length, &str::to_owned).into_iter().flat_map(|block| block.rows);
+    rows.chain(waits::lines(story, length, &str::to_owned)).collect()
 }
 
 fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
@@ -56,9 +63,7 @@ fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {
         )]));
     }
     for passage in shown {
-        let is_deciding = story.deciding.is_some_and(|(from, to)| (from..=to).contains(&passage.t));
         let number = passage.number;
-        let number = if is_deciding { format!(">{number:5}") } else { number.to_string() };
         let mut head = format!("{number:>digits$} {:>seconds$} ", fmt_time(passage.t));
         let text =
             if is_brief && !passage.brief.is_empty() { &passage.brief } else { &passage.text };

@@ -9,7 +9,7 @@ use crate::selection::key_history::groups::Groups;
 use crate::selection::scoring::Candidate;
 use crate::selection::{evidence, key_history};
 use crate::steps::run_stats::Run;
-use crate::steps::{Kind, LATE_NANOS, MILLISECOND, Party, ServerChange};
+use crate::steps::{Kind, LATE_NANOS, Label, MILLISECOND, Party, ServerChange};
 use crate::text::changes::last_field;
 use crate::text::heuristics::{self, Counter};
 use crate::text::payload;
@@ -279,6 +279,10 @@ impl Named {
         };
         if let Some(&id) = finding.servers.last() {
             self.add_last_change(run, id, usize::MAX, &commits);
+            let expected = finding.expected.as_ref().and_then(|it| it.parse::<u64>().ok());
+            if finding.kind == FailureKind::Violation && expected.is_some_and(|it| it < index) {
+                self.add_skipped(run, id);
+            }
         }
         if self.steps.is_empty()
             && finding.kind == FailureKind::Disagreement
@@ -287,6 +291,21 @@ impl Named {
         {
             self.add_last_change(run, id, first, &|it| heuristics::is_in_item(&it.path, index));
         }
+    }
+
+    /// A server has skipped entries. Adds the latest snapshots that it has installed since its start,
+    /// and a stall of its thread that lasted until the last of them.
+    fn add_skipped(&mut self, run: &Run, id: u64) {
+        let start = last_restart(run, id).unwrap_or(0);
+        let own = || {
+            before(run, usize::MAX).filter(|&it| it > start && run[it].party == Party::Server(id))
+        };
+        let installs = Vec::from_iter(own().filter(|&it| run[it].snapshot().is_some()).take(2));
+        let Some(&last) = installs.first() else { return };
+        self.steps.extend(installs);
+        self.steps.extend(own().find(|&it| {
+            run[it].label == Label::Stall && it < last && run[it].answered_at >= run[last].t
+        }));
     }
 
     /// Adds two votes of one server, or else how each server has entered the term and claimed it.

@@ -263,6 +263,9 @@ fn custom_summary(account: CustomReport, failure: &Failure) -> Arc<TraceSummary>
     let mut story = Story::default();
     story.end = failure.time.as_nanos() as u64;
     story.account = account.lines;
+    if !account.waits.is_empty() {
+        story.stretch.get_or_insert_default().waits = account.waits;
+    }
     Arc::new(TraceSummary::of_account(story, Steps::default()))
 }
 

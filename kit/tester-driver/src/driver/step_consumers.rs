@@ -47,7 +47,10 @@ impl StepConsumers {
         let has_bundle = run.options.bundle.is_some();
         let has_steps = !is_long && (!is_counted || has_bundle);
         let has_summary = search.is_none() || has_bundle;
-        let progress = (has_summary && is_counted).then(|| Progress::until(end, finding));
+        let mut progress = (has_summary && is_counted).then(|| Progress::until(end, finding));
+        if let Some(progress) = &mut progress {
+            progress.stops_clocks = run.traits.stops_clocks;
+        }
         StepConsumers {
             search,
             steps: (has_summary && has_steps).then(|| Steps::until(end).with_details(has_bundle)),

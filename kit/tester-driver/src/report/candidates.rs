@@ -38,6 +38,12 @@ pub(super) fn search(candidates: Option<&Candidates>) -> Vec<Candidate> {
     found.into_iter().flatten().take(MAX_CANDIDATES).collect()
 }
 
+/// Returns whether the function that takes the lock, or one that it calls, writes a wanted field.
+pub(super) fn is_written_under_lock(candidates: &Candidates) -> bool {
+    let (start, Wanted::Writers(fields)) = candidates else { return false };
+    with_mentions(&start.line, |it| !it.writers(fields, &start.line).is_empty()) == Some(true)
+}
+
 /// Returns whether the code under the lock at a line only publishes a view.
 pub(super) fn only_publishes(lock: &str) -> bool {
     with_mentions(lock, |mentions| mentions.only_publishes(lock)) == Some(true)

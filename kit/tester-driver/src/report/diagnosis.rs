@@ -71,12 +71,12 @@ pub(super) fn stored_finding(failed: &FailedRun) -> Finding {
     finding
 }
 
-/// Returns the sentences about a stuck client, if the time limit is only its consequence.
+/// Returns the sentence about a stuck client, if the time limit is only its consequence.
 pub(super) fn stuck_client(failed: &FailedRun) -> &[String] {
     if let Some(summary) = &failed.explanation.summary
         && let Some(stretch) = &summary.story.stretch
         && failed.finding.kind == FailureKind::TimeLimit
-        && !summary.stuck_client().is_empty()
+        && summary.has_stuck_client
     {
         return &stretch.chain;
     }

@@ -50,17 +50,22 @@ pub(super) fn place(failed: &FailedRun, lock: &str) -> Option<String> {
     if invocation().is_count_only || !is_forwarded && !candidates::only_publishes(lock) {
         return Some(lock.to_owned());
     }
+    if wanted.is_some_and(candidates::is_written_under_lock) {
+        return Some(lock.to_owned());
+    }
     of_violation(failed).into_iter().next().map(|candidate| candidate.line)
 }
 
 fn of_violation(failed: &FailedRun) -> Vec<Candidate> {
+    let wanted = failed.run.violation.as_ref().and_then(|verdict| verdict.candidates.as_ref());
+    // The report names the function with the lock already. More lines would only be guesses.
+    if wanted.is_some_and(candidates::is_written_under_lock) {
+        return Vec::new();
+    }
     // The comparison has seen the message too, so it knows better which field is wrong.
     let same_step = failed.run.compared.first.as_ref().filter(|_| shown(failed).is_none());
     let found = search(same_step.and_then(Difference::candidates));
-    if !found.is_empty() {
-        return found;
-    }
-    search(failed.run.violation.as_ref().and_then(|verdict| verdict.candidates.as_ref()))
+    if found.is_empty() { search(wanted) } else { found }
 }
 
 /// Says what a view would show, if the lab has a comparison and the servers have no view.

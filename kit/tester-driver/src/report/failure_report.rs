@@ -159,7 +159,7 @@ pub(super) fn find_lints(failed: &FailedRun) -> Lints {
 }
 
 /// Writes the verdict, the trace summary or server states, the view, hints, logs, the first
-/// difference and commands.
+/// difference, the waiting threads and commands.
 fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &mut Screen) {
     let FailedRun { run, finding, details, explanation, .. } = failed;
     let wants_details = run.options.config.backtrace;
@@ -212,6 +212,10 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
     if let Some(line) = difference::missing_view_line(failed) {
         screen.write_once(text, Style::Plain, &line);
     }
+    if let Some(summary) = &explanation.summary {
+        let rows = story::waiting_threads(&summary.story, &|site| with_functions(site, &[]));
+        text.push_indented(Style::Plain, &rows.join("\n"));
+    }
     footer::write(text, failed, screen);
 }
 
@@ -236,7 +240,7 @@ fn write_steps(text: &mut Layout, failed: &FailedRun) -> bool {
     let mut story = summary.story.clone();
     let has_stuck_client = !diagnosis::stuck_client(failed).is_empty();
     if has_stuck_client && let Some(stretch) = &mut story.stretch {
-        // The verdict has these sentences.
+        // The verdict has this sentence.
         stretch.chain.clear();
     }
     let rows_before = text.rows();
@@ -284,14 +288,11 @@ fn check_line(failed: &FailedRun) -> Option<String> {
 
 /// Describes the broken rule or the stuck client, and then the symptom.
 fn verdict(failed: &FailedRun) -> Vec<String> {
-    let FailedRun { finding, details, explanation, .. } = failed;
+    let FailedRun { finding, details, .. } = failed;
     let mut lines = failed.violation_lines();
     lines.extend(details.broken_rule.iter().flat_map(|text| text.lines()).map(str::to_owned));
     let consequence = lines.len();
-    for (number, sentence) in diagnosis::stuck_client(failed).iter().enumerate() {
-        let bullet = if number == 0 { "" } else { "  - " };
-        lines.push(format!("{bullet}{}", with_functions(sentence, &explanation.source_files)));
-    }
+    lines.extend_from_slice(diagnosis::stuck_client(failed));
     if finding.kind != FailureKind::BrokenRule {
         lines.extend(symptom(failed));
     }

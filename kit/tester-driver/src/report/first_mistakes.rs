@@ -1,11 +1,9 @@
 //! Explains runs in which the servers never get going: a constructor does not return, or no timer
 //! fires. Such a run has no calls that a trace summary could explain it with.
 
-use std::collections::BTreeMap;
-
 use labrt::Failure;
 use labrt::time::Duration;
-use record::{FailureKind, Finding, description};
+use record::{FailureKind, Finding};
 
 use crate::report::outcome::{Details, Run};
 use tester_core::run::context::report_input::RunningConstructor;
@@ -50,43 +48,16 @@ pub(crate) fn explain_constructor(
     }
 }
 
-/// If a run without progress has made no call, shows the servers' instants relative to its end.
+/// Says so if a run without progress has made no call. Its summary then lists all instants.
 pub(crate) fn explain_silence(run: &Run, finding: &mut Finding, details: &mut Details) {
-    // Scenarios and faults stop the clocks of servers, which then differ from the run's.
-    let has_one_clock = run.is_virtual() && !run.traits.is_scripted && run.counts.faults == 0;
+    let has_faults = run.traits.is_scripted || run.counts.faults > 0;
     // A single server has no peer to call.
     let is_silent = run.counts.totals.is_some_and(|totals| totals.rpcs == 0 && totals.peers > 1);
-    if finding.kind != FailureKind::NoProgress || !has_one_clock || !is_silent {
-        return;
-    }
-    let now = run.stats.lab_time.as_secs_f64();
-    let mut timers: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    let lines = details.states.iter().flat_map(|text| text.lines());
-    for (server, _, state) in lines.filter_map(story::parse_server_line) {
-        for (name, value) in description::fields_with_times(state) {
-            let Some(seconds) = instant_seconds(value) else { continue };
-            timers.entry(name).or_default().push(if seconds > now {
-                format!("S{server} in {:.2} s", seconds - now)
-            } else {
-                format!("S{server} {:.2} s ago", now - seconds)
-            });
-        }
-    }
-    if !timers.is_empty() {
-        details
-            .notes
-            .push("no server has made a call. Their `Instant` fields, relative to now:".to_owned());
-        for (name, times) in timers {
-            details.notes.push(format!("  {name}: {}", times.join(", ")));
-        }
+    let has_timers = details.states.iter().any(|text| text.contains("Instant {"));
+    if finding.kind == FailureKind::NoProgress && !has_faults && is_silent && has_timers {
+        details.notes.push("no server has made a call".to_owned());
         let hint = "either the code makes no call after a timeout yet, or the timeout is too long, \
                     or it is restarted before it expires";
         finding.hints.insert(0, hint.to_owned());
     }
-}
-
-/// Reads the `Debug` text of an `Instant`, or of an `Option` with one.
-fn instant_seconds(value: &str) -> Option<f64> {
-    let nanos = value.trim_start_matches("Some(").strip_prefix("Instant { nanos: ")?;
-    Some(nanos.split(' ').next()?.parse::<f64>().ok()? / 1e9)
 }

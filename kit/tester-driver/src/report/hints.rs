@@ -95,7 +95,7 @@ fn is_relevant(failed: &FailedRun, requirement: &str) -> bool {
     let summary = failed.explanation.summary.as_ref();
     match requirement {
         // The report already says why the client waits, for example for an unreachable server.
-        ANY_DATA_RULE => summary.is_none_or(|summary| summary.stuck_client().is_empty()),
+        ANY_DATA_RULE => summary.is_none_or(|summary| !summary.has_stuck_client),
         ONE_SERVER_RULE => !failed.finding.kind.is_about_result(),
         // The history of a key often has a late duplicate that the servers have correctly ignored.
         LateRequests::RULE if failed.finding.kind.is_about_result() => {

@@ -181,6 +181,7 @@ pub(super) fn start_cluster<L: Lab>(mut stage: Stage, on: fn(Stage) -> L) -> L {
     // A call to a server that is down must fail within a command.
     lab.cluster().network().set_long_delays(false);
     lab.stage().parties.all().into_iter().for_each(clocks::stop);
+    lab.stage().context.report().note_stopped_clocks();
     lab.stage().wait_until_idle();
     lab
 }

@@ -380,6 +380,7 @@ fn non_linearizable_history_fails_the_test() {
     assert!(!output.passed());
     output
         .assert_contains(&["    history is not linearizable\n    client ", ": no valid order of"]);
+    output.assert_contains(&["\nfailed: client "]);
     let (_, rest) = output
         .stderr
         .split_once("info: wrote history visualization to ")

@@ -22,6 +22,8 @@ pub struct CheckedPage {
     pub reason: Option<String>,
     /// The operations of the history, for the timeline.
     pub(crate) operations: Vec<TimelineOp>,
+    /// The operations that `reason` names, as their clients and times of call.
+    pub(crate) named: Vec<(usize, i64)>,
     /// The writes that certainly explain `reason`.
     pub(crate) writes: Vec<SuspectWrite>,
 }
@@ -115,6 +117,7 @@ impl Frame {
             html,
             reason: explain(model, history, report),
             operations: timeline_ops::from_history(model, history, report),
+            named: Vec::new(),
             writes: Vec::new(),
         }
     }

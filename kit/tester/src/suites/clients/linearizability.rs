@@ -81,10 +81,17 @@ impl<R: Calls> HistoryChecker<R> {
                 CheckResult::Failed(FAILURE_MESSAGE.to_owned())
             }
             Verdict::Illegal => {
-                let CheckedPage { html, reason, operations, writes } = self.page(self.limits());
+                let CheckedPage { html, reason, operations, named, writes } =
+                    self.page(self.limits());
                 finding.writes = writes;
-                finding.operations = first_violations(operations);
-                finding.key = finding.operations.first().and_then(|first| first.key.clone());
+                for id in &named {
+                    let same = operations.iter().find(|it| (it.client, it.call) == *id);
+                    finding.operations.extend(same.cloned());
+                }
+                let mut violations = first_violations(operations);
+                finding.key = violations.first().and_then(|first| first.key.clone());
+                violations.retain(|it| !named.contains(&(it.client, it.call)));
+                finding.operations.extend(violations);
                 let line = match context.report().keeps_bundle() {
                     true => "info: history.html in the bundle shows the history".to_owned(),
                     false => save_page(&html),

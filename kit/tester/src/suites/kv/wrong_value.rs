@@ -231,7 +231,13 @@ mod tests {
             history.push(Operation { client, input, call, output, ret });
         }
         let (html, reason) = (Vec::new(), Some(String::new()));
-        let mut page = CheckedPage { html, reason, operations: Vec::new(), writes: Vec::new() };
+        let mut page = CheckedPage {
+            html,
+            reason,
+            operations: Vec::new(),
+            named: Vec::new(),
+            writes: Vec::new(),
+        };
         explain(&history, history.last().unwrap(), &mut page);
         let writes = page.writes.into_iter().map(|write| (write.value, write.role));
         (page.reason.unwrap(), writes.collect())

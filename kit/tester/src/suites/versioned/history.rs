@@ -52,16 +52,22 @@ impl Calls for VersionedCalls {
             let (maybe, certain): (Vec<_>, Vec<_>) =
                 pairs.partition(|(_, put)| put.output == Maybe);
             let mut pairs = certain.into_iter().chain(maybe);
-            pairs.find_map(|(one, put)| Some((find_conflict(history, one, put)?, put)))
+            pairs.find_map(|(one, put)| Some((find_conflict(history, one, put)?, one, put)))
         });
-        if let Some((line, put)) = conflict {
-            if let (VersionedInput::Put { value, version, .. }, Maybe) = (&put.input, &put.output) {
+        if let Some((line, one, put)) = conflict {
+            if let (VersionedInput::Put { version, .. }, Maybe) = (&put.input, &put.output) {
                 page.prepend_reason(&format!(
                     "Maybe promises that the key no longer has version {version}: either this put \
                      or another one has changed it"
                 ));
-                let write = SuspectWrite::new(put.call, &value.to_string(), WriteRole::Missing);
-                page.writes.push(write);
+            }
+            page.named = vec![(one.client, one.call), (put.client, put.call)];
+            let is_rejected = matches!(put.output, WrongVersion | NoKey);
+            let role = if is_rejected { WriteRole::Rejected } else { WriteRole::Missing };
+            for (operation, role) in [(put, role), (one, WriteRole::Involved)] {
+                if let VersionedInput::Put { value, .. } = &operation.input {
+                    page.writes.push(SuspectWrite::new(operation.call, &value.to_string(), role));
+                }
             }
             page.prepend_reason(&line);
         } else if let Some(line) =
@@ -94,11 +100,13 @@ pub(super) fn explain_rejected_put(
             && let Some(read) = first_reads.get(&version.wrapping_add(1))
             && let Some(line) = find_conflict(history, read, put)
         {
-            let mut operation = bundle::Operation::default();
-            operation.client = read.client;
-            operation.call = read.call;
-            operation.ret = read.ret.max(put.ret);
-            finding.operations.push(operation);
+            for named in [read, put] {
+                let mut operation = bundle::Operation::default();
+                operation.client = named.client;
+                operation.call = named.call;
+                operation.ret = named.ret;
+                finding.operations.push(operation);
+            }
             finding.writes.push(SuspectWrite::new(
                 put.call,
                 &value.to_string(),

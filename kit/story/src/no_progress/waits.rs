@@ -1,0 +1,175 @@
+//! Groups the threads at the end of a run by the source line at which they wait or poll.
+
+use std::collections::BTreeMap;
+
+use record::progress::Wait;
+
+use super::threads::LiveThread;
+use super::{LONG_WAIT_NANOS, Progress};
+use crate::collections::set;
+use crate::steps::Party;
+use crate::text::servers::server_list;
+
+const POLLS: &str = "a polling loop";
+const UNREACHABLE: &str = "RPC, unreachable";
+
+/// What one thread does at one line.
+struct Waiter {
+    party: Party,
+    /// `None` stands for handlers that have timed out, and have returned since.
+    thread: Option<u64>,
+    what: String,
+    site: String,
+    since: Option<u64>,
+    /// The server that it calls.
+    callee: Option<u64>,
+}
+
+impl Progress {
+    /// Returns a row for each line. The holders of contended locks come first, then the rows that
+    /// set a server or a client apart, and then the longest waits. With `killed`, the threads that
+    /// this server has left count too.
+    pub(super) fn waits(&self, killed: Option<u64>) -> Vec<Wait> {
+        let mut waiters = Vec::new();
+        for (&thread, live) in &self.threads.live {
+            waiters.extend(self.waiters(thread, live));
+        }
+        for (thread, live) in &self.threads.survivors {
+            if live.party.server() == killed {
+                waiters.extend(self.waiters(*thread, live));
+            }
+        }
+        for server in self.live_servers() {
+            for poll in self.threads.handler_polls.ongoing(server, self.period_start, self.end) {
+                let site = poll.site();
+                if waiters.iter().all(|it| it.site != site) {
+                    let what = "handlers time out".to_owned();
+                    let (party, since) = (Party::Server(server), Some(poll.since));
+                    waiters.push(Waiter { party, thread: None, what, site, since, callee: None });
+                }
+            }
+        }
+        let mut lines: BTreeMap<_, Vec<&Waiter>> = BTreeMap::new();
+        for waiter in &waiters {
+            // Servers have clerks too, so they may wait at the same line as clients.
+            let key = (&waiter.site, waiter.party.server().is_some(), self.test_call(waiter));
+            lines.entry((waiter.what != UNREACHABLE).then_some(key)).or_default().push(waiter);
+        }
+        let mut rows = Vec::new();
+        for (key, group) in &lines {
+            let (mut row, differs) = self.summarize_line(group);
+            // For example, clients in `acquire` and in `release` may wait in the same clerk.
+            if let Some((site, _, Some(function))) = key
+                && lines.keys().flatten().filter(|it| it.0 == *site && it.2.is_some()).count() > 1
+            {
+                row.owners += &format!(" in {function}");
+            }
+            let holds_lock =
+                group.iter().filter_map(|it| it.thread).any(|it| self.blocks_others(it));
+            if holds_lock {
+                row.what += " with a lock held";
+            }
+            rows.push(((key.is_none(), !holds_lock, !differs, row.what == POLLS, row.since), row));
+        }
+        rows.sort_by_key(|(rank, _)| *rank);
+        rows.into_iter().map(|(_, row)| row).collect()
+    }
+
+    fn live_servers(&self) -> Vec<u64> {
+        let servers = set(self.threads.live.values().filter_map(|it| it.party.server()));
+        servers.into_iter().filter(|&id| !self.faults.is_down(id)).collect()
+    }
+
+    /// Returns whether a thread holds a lock that another one waits for.
+    fn blocks_others(&self, thread: u64) -> bool {
+        self.threads.holders.contains(&thread)
+    }
+
+    /// Returns the function that the test has called on a thread, such as `acquire`.
+    fn test_call(&self, waiter: &Waiter) -> Option<&str> {
+        let operation = self.threads.operations.pending.get(&waiter.thread?)?;
+        operation.is_from_test.then(|| operation.function())
+    }
+
+    /// Returns the lines at which a thread spins or polls, and the one at which it waits now.
+    fn waiters(&self, thread: u64, live: &LiveThread) -> Vec<Waiter> {
+        let operation = self.threads.operations.pending.get(&thread);
+        let began = operation.map(|it| it.since);
+        // The test calls some servers directly, on the threads of its clients.
+        let party = operation.map_or(&live.party, |it| &it.client);
+        let waiter = |what: &str, site: String, since| {
+            let (party, what) = (party.clone(), what.to_owned());
+            Waiter { party, thread: Some(thread), what, site, since, callee: None }
+        };
+        let mut found = Vec::new();
+        // A thread that others wake very often does not spin.
+        if live.since.is_none() || live.holder.is_some() {
+            for (site, is_closed) in self.loops.sites(thread) {
+                let what = if is_closed { "a busy loop, channel closed" } else { "a busy loop" };
+                found.push(waiter(what, site.to_owned(), began));
+            }
+        }
+        for poll in self.threads.polls.ongoing(thread, began.unwrap_or(0), self.end) {
+            found.push(waiter(POLLS, poll.site(), Some(poll.since)));
+        }
+        let call = self.rpc_stats.call_of(thread);
+        let now =
+            call.map(|it| (it.site.as_str(), it.since)).or(live.site.as_deref().zip(live.since));
+        let Some((site, since)) = now.filter(|(site, _)| !site.is_empty()) else { return found };
+        if since + LONG_WAIT_NANOS > self.end && !found.is_empty() {
+            // This short wait is a part of the loop.
+            return found;
+        }
+        // A long-lived thread keeps its own row, because its other work waits too.
+        let has_other_work = self.blocks_others(thread)
+            || operation.is_some()
+            || self.threads.spawn_site(thread).is_some();
+        let what = match call {
+            Some(call) if !has_other_work && call.is_unreachable(&self.faults) => UNREACHABLE,
+            Some(_) => "RPC",
+            None => &live.operation,
+        };
+        found.retain(|it| it.site != site);
+        let callee = call.and_then(|it| it.key.to).filter(|_| what == "RPC");
+        found.push(Waiter { callee, ..waiter(what, site.to_owned(), Some(since)) });
+        found
+    }
+
+    /// Returns the row of a line, and whether it sets some servers or clients apart.
+    fn summarize_line(&self, group: &[&Waiter]) -> (Wait, bool) {
+        // A poll says less than a wait that never ends, such as that of a leader without a timer.
+        let oldest = group.iter().min_by_key(|it| (it.what == POLLS, it.since));
+        let oldest = oldest.expect("a line has a thread");
+        let mut row = Wait::default();
+        row.site.clone_from(&oldest.site);
+        row.what.clone_from(&oldest.what);
+        row.since = oldest.since;
+        row.count = group.iter().filter(|it| it.thread.is_some()).count();
+        let callees = server_list(group.iter().filter_map(|it| it.callee));
+        if row.what == "RPC" && !callees.is_empty() {
+            row.what += &format!(" to {callees}");
+        }
+        let parties = set(group.iter().map(|it| &it.party));
+        let servers = set(parties.iter().filter_map(|it| it.server()));
+        row.owners = match parties.len() {
+            1 => oldest.party.to_string(),
+            _ if servers.is_empty() => "the clients".to_owned(),
+            _ => server_list(servers.iter().copied()),
+        };
+        let is_old = |it: &&&Waiter| {
+            it.what == oldest.what && it.since <= oldest.since.map(|t| t + LONG_WAIT_NANOS)
+        };
+        let longest = set(group.iter().filter(is_old).filter_map(|it| it.party.server()));
+        let has_laggards = longest != servers && ![POLLS, UNREACHABLE].contains(&&*oldest.what);
+        if has_laggards {
+            row.since_on = server_list(longest);
+        }
+        // The servers of different groups, such as a controller's, may run different code.
+        let groups = set(servers.iter().map(|&id| self.names.group_of(id)));
+        let lacks_peer = self
+            .live_servers()
+            .iter()
+            .any(|&id| !servers.contains(&id) && groups.contains(self.names.group_of(id)));
+        (row, servers.is_empty() || has_laggards || lacks_peer)
+    }
+}
