@@ -193,11 +193,11 @@ pub(crate) fn is_under_test(file: &str) -> bool {
 
 impl thread::Program for Program {
     fn stalls(&self, stop: &StallPoint, time: Duration) {
-        let file = printing::with_slashes(stop.site.file());
-        if is_under_test(&file) {
+        if is_under_test(stop.site.file()) {
             let (when, verb) =
                 if stop.is_unlock { ("after", "released the lock of") } else { ("before", "ran") };
-            let place = format!("just {when} that thread {verb} {file}:{}", stop.site.line());
+            let place =
+                format!("just {when} that thread {verb} {}", labrt::file_and_line(stop.site));
             self.note(Event::Stalls(time.as_secs_f64(), place));
         }
     }

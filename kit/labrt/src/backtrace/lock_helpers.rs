@@ -88,7 +88,8 @@ fn is_helper(line: &str) -> bool {
 /// passes a reference to a closure.
 fn lends_state(signature: &str) -> bool {
     let result = signature.rsplit_once("->").map_or("", |(_, result)| result);
-    ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it)) || signature.contains("FnOnce(&")
+    ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it))
+        || ["Fn(&", "FnMut(&", "FnOnce(&"].iter().any(|it| signature.contains(it))
 }
 
 #[cfg(test)]
@@ -100,6 +101,8 @@ mod tests {
             ("lock(&self) -> Locked<'_>", true),
             ("read(&self) -> impl Deref<Target = State>", true),
             ("with<R>(&self, work: impl FnOnce(&mut State) -> R) -> R", true),
+            ("update(&self, work: impl FnMut(&mut State))", true),
+            ("check(&self, test: impl Fn(&State) -> bool) -> bool", true),
             ("campaign(&self, state: MutexGuard<'_, State>)", false),
             ("campaign(&self, state: MutexGuard<'_, State>) -> bool", false),
         ] {
