@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use anyhow::{Context, Result};
-use record::bundle::{FAILURE, LATEST, PAGE, STEPS, STORY};
+use record::bundle::{BACKTRACE_HEADING, FAILURE, LATEST, PAGE, STEPS, STORY};
 use record::draft::DraftFolder;
 use record::story::{Risk, Story};
 use toolbox::files::{self, error_context};
@@ -45,7 +45,13 @@ impl<'a> RecordedRun<'a> {
     fn read(run: FailedRun<'a>, draft: DraftFolder, scope: BundleScope) -> Result<Self> {
         let bundle = run.spec.bundle_path(draft.path());
         let path = bundle.join(FAILURE);
-        let report = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
+        let mut report = fs::read_to_string(&path).with_context(|| error_context("read", &path))?;
+        // The file ends with a panic's backtrace, which would push the report off the screen.
+        while let Some(end) = report.rfind(&format!("\n{BACKTRACE_HEADING}"))
+            && report[end + 1..].lines().skip(1).all(|line| line.starts_with(' '))
+        {
+            report.truncate(end + 1);
+        }
         // A run without servers has no trace summary.
         let summary = fs::read(bundle.join(STORY)).ok();
         let summary =

@@ -41,6 +41,7 @@ fn the_search_survives_broken_trials_and_rejects_nondeterminism() {
     assert!(refused.stderr.contains("error: seed 0x1 gives a different run"), "{refused:?}");
     let shrunk = explain("shrinks --json out.json");
     shrunk.assert(0, &["\nS1 crashes, in 7 RPCs\n", "LAB_SEED=0x1 cargo"]);
+    assert!(!shrunk.stdout.contains("backtrace of"), "{shrunk:?}");
     assert!(shrunk.stderr.contains("so far: 500 RPCs"), "a first story comes at once: {shrunk:?}");
     assert!(sandbox.path("aborted").exists() && sandbox.path("hung").exists());
     let figures = sandbox.json("out.json");

@@ -26,7 +26,8 @@ fn report_failure(fields: &str, test: &str, rpcs: u64, hash: u32) {
         std::fs::create_dir_all(&folder).unwrap();
         std::fs::write(folder.join("bundle.json"), facts).unwrap();
         std::fs::write(folder.join("story.json"), story).unwrap();
-        std::fs::write(folder.join("failure.txt"), format!("S1 crashes, in {rpcs} RPCs\n")).unwrap();
+        let report = format!("S1 crashes, in {rpcs} RPCs\nbacktrace of S1:\n  apply\n");
+        std::fs::write(folder.join("failure.txt"), report).unwrap();
         std::fs::write(folder.with_file_name("latest"), test).unwrap();
     }
     panic!();
