@@ -141,6 +141,9 @@ pub struct Finding {
     /// The operations that cannot be linearized. Two that contradict each other come first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub operations: Vec<Operation>,
+    /// The sentence of the message that says which operations are wrong, if it is not the first.
+    #[serde(skip)]
+    pub reason: Option<String>,
     /// The names of the causes that the test has proved, such as `persistence`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub causes: Vec<String>,

@@ -38,14 +38,11 @@ pub(super) fn write(text: &mut Layout, failed: &FailedRun, screen: &mut Screen) 
 /// specific sentence, and its doubt.
 fn headline(failed: &FailedRun) -> String {
     let mut diagnosis = diagnosis::diagnose(failed);
-    let FailedRun { finding, failure, details, .. } = failed;
-    if failed.violation_lines().is_empty() && details.broken_rule.is_none() {
-        // The first line only names the check. The second says which operations are wrong.
-        let has_history =
-            finding.kind == FailureKind::WrongHistory || !finding.operations.is_empty();
-        if let Some(reason) = failure.message.lines().nth(1).filter(|_| has_history) {
-            diagnosis.sentence = printing::without_middle(reason, diagnosis::HEAD_TAIL_CHARS);
-        }
+    if let Some(reason) = &failed.finding.reason
+        && failed.violation_lines().is_empty()
+        && failed.details.broken_rule.is_none()
+    {
+        diagnosis.sentence = printing::without_middle(reason, diagnosis::HEAD_TAIL_CHARS);
     }
     if let Some(doubt) = failed.run.violation.as_ref().and_then(|it| it.doubt.as_ref()) {
         if difference::shown(failed).is_some() {

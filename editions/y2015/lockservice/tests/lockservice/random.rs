@@ -136,6 +136,7 @@ pub(crate) fn check(ctx: &Context, history: &[Operation<Input, bool>]) -> (Check
             (shown.client, shown.call, shown.ret) = (wrong.client, wrong.call, wrong.ret);
             shown.text = Locks.describe_operation(&wrong.input, &wrong.output);
             let reason = porcupine::explain(&Locks, history, &report).unwrap_or_default();
+            finding.reason = Some(reason.clone());
             CheckResult::Failed(format!("the history is not linearizable\n{reason}"))
         }
     };

@@ -97,6 +97,8 @@ impl<R: Calls> HistoryChecker<R> {
                     false => save_page(&html),
                 };
                 context.describe(move || line.clone());
+                // The reason begins with its summary.
+                finding.reason = reason.iter().flat_map(|it| it.lines()).next().map(str::to_owned);
                 let reason = reason.map(|reason| format!("\n{reason}")).unwrap_or_default();
                 CheckResult::Failed(format!("{FAILURE_MESSAGE}{reason}"))
             }

@@ -53,8 +53,9 @@ impl Puts {
         if let Some(line) = client.with_history(|all| explain_rejected_put(all, key, &mut finding))
         {
             // The chapters of kvsrv1 and kvraft1 have the same number for this rule.
-            message +=
-                &format!("\n{line}; WrongVersion promises that a put has changed nothing (rule 4)");
+            let line = line + "; WrongVersion promises that a put has changed nothing (rule 4)";
+            message += &format!("\n{line}");
+            finding.reason = Some(line);
         }
         crate::raise(finding, message);
     }
