@@ -206,8 +206,8 @@ fn threads_that_wait_or_have_ended_are_named_but_those_of_a_killed_server_are_no
         "no calls, apart from any to an unreachable server",
         "at 10.00 s, S2: commit=2, applied=1",
         "S3: a thread that was started at a.rs:1 has ended",
-        "threads       wait in  since        at",
-        "  2 of S1 S2  recv     4.00 s (S2)  a.rs:30",
+        "threads      wait in  since        at",
+        "  S1 S2 (2)  recv     4.00 s (S2)  a.rs:30",
     ];
     assert_eq!(run.lines(), expected);
 }
@@ -242,16 +242,15 @@ fn hung_handler_report(reply: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_hang_begins_with_the_operation_and_ends_with_its_client_and_handler() {
+fn a_hang_ends_with_its_client_and_handler_and_has_no_idle_threads() {
     let lines = hung_handler_report(r#"{"ok":true}"#);
     assert_eq!(lines[0], "test has been waiting since 0.00 s: get(k)");
     let expected = [
-        "threads       wait in         since   at",
-        "  1 of test   RPC to S2       0.00 s  a.rs:9",
-        "  1 of S2     a polling loop  1.00 s  a.rs:50",
-        "  4 of S0-S3  recv            0.00 s  a.rs:30",
+        "threads  wait in         since   at",
+        "  test   RPC to S2       0.00 s  a.rs:9",
+        "  S2     a polling loop  1.00 s  a.rs:50",
     ];
-    assert_eq!(lines[lines.len() - 4..], expected);
+    assert_eq!(lines[lines.len() - 3..], expected);
 }
 
 #[test]
@@ -354,14 +353,63 @@ fn the_table_begins_with_what_differs_and_folds_the_calls_to_an_unreachable_serv
     let holder = Some(12);
     run.add(40, Some(2), 50, What::Alive { operation: "lock", since: Some(9950 * MS), holder });
     let expected = [
-        "threads          wait in                since   at",
-        "  3 of S0 S2 S3  wait with a lock held  9.90 s  a.rs:40",
-        "  1 of S1        RPC to S3              0.00 s  a.rs:9",
-        "  1 of S2        lock                   9.95 s  a.rs:50",
-        "  4 of S0-S3     recv                   0.10 s  a.rs:30",
-        "  3 of S1        RPC, unreachable       0.00 s  a.rs:7",
+        "threads         wait in           since   at",
+        "  S0 S2 S3 (3)  wait, lock held   9.90 s  a.rs:40",
+        "  S1            RPC to S3         0.00 s  a.rs:9",
+        "  S2            lock              9.95 s  a.rs:50",
+        "  S0-S3 (4)     recv              0.10 s  a.rs:30",
+        "  S1 (3)        RPC, unreachable  0.00 s  a.rs:7",
     ];
     assert_eq!(run.table(), expected);
+}
+
+#[test]
+fn a_slow_call_does_not_end_the_loops_of_a_clerk_and_of_the_handlers() {
+    let mut run = FakeRun::new();
+    run.add(0, None, 0, What::Operation { text: "get(k)" });
+    for tenth in 1..=99 {
+        run.now = tenth * 100 * MS;
+        for server in [1, 2] {
+            run.add(20 + server, Some(server), 0, What::Deliver { call: tenth });
+            run.add(20 + server, Some(server), 50, What::Timer);
+        }
+        match tenth {
+            50 => run.fault(Fault::Disconnect { peer: 3 }),
+            ..80 => run.add(0, None, 5, What::Timer),
+            _ => {}
+        }
+    }
+    run.waits(0, None, 9, "recv", 7950);
+    for server in 0..4 {
+        run.waits(10 + server, Some(server), 30, "recv", 0);
+    }
+    let expected = [
+        "threads  wait in            since   at",
+        "  test   recv               7.95 s  a.rs:9",
+        "  test   a polling loop     0.10 s  a.rs:5",
+        "  S1 S2  handlers time out  5.00 s  a.rs:50",
+    ];
+    assert_eq!(run.table(), expected);
+}
+
+#[test]
+fn a_stopped_clock_explains_a_timed_wait() {
+    let mut run = FakeRun::new();
+    run.progress.stops_clocks = true;
+    for (server, operation) in (0..).zip(["sleep", "Condvar::wait_timeout", "Condvar::wait"]) {
+        run.waits(10 + server, Some(server), 30 + server as u32, operation, 0);
+    }
+    assert_eq!(run.table()[1..], ["  S2     Condvar::wait  0.00 s  a.rs:32"]);
+}
+
+#[test]
+fn a_wide_table_moves_its_locations_down_and_fits_the_screen() {
+    let mut run = FakeRun::new();
+    let operation = "w".repeat(56);
+    (0..9).for_each(|line| run.waits(20 + u64::from(line), Some(0), line, &operation, 0));
+    let rows = run.table();
+    assert_eq!(rows[1..3], [&format!("  S0     {operation}  0.00 s"), "    at a.rs:0"]);
+    assert_eq!(rows[11..], ["  and 4 more; a bundle's page has them"]);
 }
 
 #[test]
@@ -370,11 +418,11 @@ fn clerks_in_different_functions_have_their_own_rows() {
         (
             6,
             [
-                "  4 of the clients  a polling loop  9.10 s  a.rs:5",
-                "  1 of client 24    a polling loop  9.10 s  a.rs:6",
+                "  the clients (4)  a polling loop  9.10 s  a.rs:5",
+                "  client 24        a polling loop  9.10 s  a.rs:6",
             ],
         ),
-        (5, ["  4 of the clients in acquire ", "  1 of client 24 in release "]),
+        (5, ["  the clients in acquire (4) ", "  client 24 in release "]),
     ] {
         let mut run = FakeRun::new();
         let clerks = [(20, 5), (21, 5), (22, 5), (23, 5), (24, line)];
@@ -417,7 +465,7 @@ fn the_states_have_variants_with_fields_and_overdue_instants() {
         "  task      Busy  Done",
         "equal on S0 S1: role=Follower, task.job=1, log.base=0,",
         "  sent=[None, Some(2.000 s)]",
-        "role.deadline: S0 6.00 s ago; sent[1]: S0 S1 8.00 s ago",
+        "`Instant` fields: role.deadline: S0 6.00 s ago; sent[1]: S0 S1 8.00 s ago",
     ];
     assert_eq!(run.lines().last_chunk().unwrap(), &expected.map(str::to_owned));
 }
@@ -873,7 +921,7 @@ fn a_caller_that_spins_gets_its_lines_unless_it_sleeps() {
 #[test]
 fn a_caller_of_a_killed_server_gets_the_threads_of_that_server() {
     let lines = spinning_caller(true, &[(9, What::Closed)]);
-    assert!(lines[2].starts_with("  4 of S0-S3 "), "{lines:?}");
+    assert!(lines[2].starts_with("  S0-S3 (4) "), "{lines:?}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use tester::unstable::{CustomReport, Wait};
 use crate::checks::Check;
 use crate::diagnosis::Diagnosis;
 use crate::file_ops::are_watched;
-use crate::journal::{Actor, Call, Ending, Event, Journal, LATE_CALL_SECS, Step};
+use crate::journal::{self, Actor, Call, Ending, Event, Journal, LATE_CALL_SECS, Step};
 use crate::outputs::{counted, output_names};
 use crate::plan::FileMode;
 use crate::process::Machine;
@@ -33,6 +33,12 @@ const SHOWN_LINES: usize = 4;
 const LINE_CHARS: usize = 45;
 const MESSAGE_CHARS: usize = 70;
 const FIELD_CHARS: usize = 90;
+
+/// A worker polls if its last replies are equal, and the latest is recent.
+const POLLING_CALLS: usize = 3;
+const POLLING_SECS: f64 = 10.0;
+
+const POLLS: &str = "a polling loop";
 
 /// What a failed check has seen. It is empty after a panic, or if the simulator has ended the run.
 #[derive(Clone, Default)]
@@ -90,7 +96,7 @@ pub(crate) fn build(
         used += view.rows(&report.fact);
     }
     if view.is_hang && !failure.threads.is_empty() {
-        report.waits = waits(&failure.threads);
+        report.waits = waits(&journal.steps, &failure.threads);
         // `SCREEN_ROWS` leaves a spare row, which the table's heading takes.
         used += report.waits.len();
     }
@@ -104,28 +110,44 @@ pub(crate) fn build(
     report
 }
 
-/// Groups the threads by the line at which they wait, the longest wait first.
-fn waits(threads: &[(Actor, labrt::Waiter)]) -> Vec<Wait> {
-    let mut threads = Vec::from_iter(threads);
-    threads.sort_by_key(|(_, thread)| thread.since);
-    let mut rows: Vec<Wait> = Vec::new();
+/// Groups the threads by the line at which they wait, the longest wait first and the polls last.
+fn waits(steps: &[Step], threads: &[(Actor, labrt::Waiter)]) -> Vec<Wait> {
+    let mut waits = Vec::new();
     for (who, thread) in threads {
-        if let Some(row) = rows.iter_mut().find(|row| row.site == thread.place) {
-            row.count += 1;
-            if row.owners != who.to_string() {
-                "the workers".clone_into(&mut row.owners);
-            }
-            continue;
-        }
         let mut row = Wait::default();
+        let since = thread.since.as_secs_f64();
+        let polling = polling_since(steps, *who, since);
         row.site.clone_from(&thread.place);
         row.owners = who.to_string();
         row.count = 1;
-        row.what = thread.operation.to_owned();
-        row.since = Some(thread.since.as_nanos() as u64);
-        rows.push(row);
+        row.what = polling.map_or(thread.operation, |_| POLLS).to_owned();
+        row.since = Some((polling.unwrap_or(since) * 1e9) as u64);
+        waits.push(row);
+    }
+    waits.sort_by_key(|it| (it.what == POLLS, it.since));
+    let mut rows: Vec<Wait> = Vec::new();
+    for wait in waits {
+        if let Some(row) = rows.iter_mut().find(|row| row.site == wait.site) {
+            row.count += 1;
+            if row.owners != wait.owners {
+                "the workers".clone_into(&mut row.owners);
+            }
+        } else {
+            rows.push(wait);
+        }
     }
     rows
+}
+
+/// Returns when a worker began to repeat its last call. Its thread that blocked at `blocked_at` is
+/// part of that loop only if it has run since that call.
+fn polling_since(steps: &[Step], who: Actor, blocked_at: f64) -> Option<f64> {
+    let calls = steps.iter().rev().filter(|step| step.who == who).filter_map(Step::call);
+    let mut answered = calls.filter_map(|it| Some((it.sent, &it.reply.as_ref()?.1)));
+    let (last, reply) = answered.next()?;
+    let earlier = Vec::from_iter(answered.take_while(|it| it.1 == reply));
+    let is_ongoing = blocked_at >= last && journal::now() < last + POLLING_SECS;
+    (is_ongoing && earlier.len() + 1 >= POLLING_CALLS).then_some(earlier.last()?.0)
 }
 
 /// The part of a job that a report shows.

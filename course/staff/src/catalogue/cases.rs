@@ -11,9 +11,9 @@
 //! Incomplete: applier-stops+leak raft-2c:4-no-views
 //! ```
 //!
-//! bughunt reads the report of the first seed that fails, counting from 1. No case chooses its seed,
-//! so a fact must hold for any seed. With `without views`
-//! after the test's name, the case runs with `LAB_VIEWS=0`, and its name ends in `-no-views`.
+//! bughunt reads the report of the first seed that fails, counting from 1. No case chooses its
+//! seed, so a fact must hold for any seed. With `without views` after the test's name, the case runs
+//! with `LAB_VIEWS=0`, and its name ends in `-no-views`.
 //!
 //! bughunt also runs each case with the bug of `Leak:`, and then with the bug of `Second:`.
 //!
@@ -28,7 +28,7 @@
 //!
 //! The report's footer, its repeated headline and the line `fields not shown` do not count. A
 //! single word often matches a correct step too. So let a fact name a change together with its
-//! step, as in `restarts + commit_index + →`.
+//! step, as in `restarts + commit_index 0 →`.
 //!
 //! Every case has one more fact. If its report says that a server breaks a rule, the report must
 //! cite a function that contains the bug's switch. `Cites a caller:` exempts the cases whose report

@@ -7,24 +7,20 @@ const MAX_ROWS: usize = 36;
 
 /// The reports that are taller, and their rows.
 const EXCEPTIONS: &[(&str, usize)] = &[
-    ("raft/applier-stops", 45),
-    ("raft/raft-2a:16", 44),
+    ("raft/applier-stops", 43),
+    ("raft/raft-2a:16", 43),
     ("raft/raft-2b:2-no-views", 41),
     ("raft/raft-2b:6-no-views", 46),
     ("raft/raft-2b:7-no-views", 52),
-    ("raft/raft-2b:9-no-views", 41),
     ("raft/raft-2c:3-no-views", 46),
-    ("raft/raft-before-2c3", 40),
-    ("raft/retries-at-once", 37),
     ("raft/wrong-reply-term", 39),
-    ("shardkv/shardkv:17", 38),
-    ("shardkv/shardkv:19", 60),
-    ("shardkv/shardkv:5-no-views", 42),
-    ("shardkv/shardkv:7-no-views", 40),
-    ("shardkv1/maybe-after-wrong-group", 41),
+    ("shardkv/shardkv:19", 51),
+    ("shardkv/shardkv:5-no-views", 41),
+    ("shardkv/shardkv:6", 38),
+    ("shardkv/shardkv:7-no-views", 37),
+    ("shardkv1/maybe-after-wrong-group", 38),
     ("shardkv1/shardkv1:1-no-views", 39),
-    ("shardkv1/shardkv1:2-no-views", 42),
-    ("shardkv1/shardkv1:4-no-views", 38),
+    ("shardkv1/shardkv1:2-no-views", 41),
 ];
 
 #[test]

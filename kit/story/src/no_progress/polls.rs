@@ -19,6 +19,7 @@ pub(super) struct Poll {
     count: u64,
     pub(super) since: u64,
     last: u64,
+    is_in_operation: bool,
 }
 
 impl Poll {
@@ -28,9 +29,12 @@ impl Poll {
 
     fn has_ended(&self, now: u64) -> bool {
         let pause = now.saturating_sub(self.last);
+        let length = self.last - self.since;
         pause > LONG_WAIT_NANOS
             && self.count > 1
-            && pause > MAX_PAUSE_FACTOR * (self.last - self.since) / (self.count - 1)
+            && pause > MAX_PAUSE_FACTOR * length / (self.count - 1)
+            // A slow call is only one pass of a clerk's loop.
+            && (!self.is_in_operation || pause > length)
     }
 }
 
@@ -39,29 +43,31 @@ impl Poll {
 pub(super) struct Polls(IdMap<Vec<Poll>>);
 
 impl Polls {
-    /// Counts a [`What::Timer`] for `owner`. A series that began before `earliest` starts anew.
-    pub(super) fn record(&mut self, owner: u64, step: &Step<'_>, earliest: u64) {
+    /// Counts a [`What::Timer`] for `owner`, whose operation `began` at this time, if it has one.
+    pub(super) fn record(&mut self, owner: u64, step: &Step<'_>, began: Option<u64>) {
         let (What::Timer, Some(site)) = (step.what, step.site) else { return };
+        let is_in_operation = began.is_some();
         let polls = self.0.slot(owner).get_or_insert_default();
         for poll in &mut *polls {
             if poll.line == site.line && poll.file == site.file {
-                if poll.since < earliest || poll.has_ended(step.t) {
+                if Some(poll.since) < began || poll.has_ended(step.t) {
                     poll.count = 0;
                     poll.since = step.t;
                 }
                 poll.count += 1;
                 poll.last = step.t;
+                poll.is_in_operation = is_in_operation;
                 return;
             }
         }
-        let file = site.file.to_owned();
-        polls.push(Poll { file, line: site.line, count: 1, since: step.t, last: step.t });
+        let (file, line) = (site.file.to_owned(), site.line);
+        polls.push(Poll { file, line, count: 1, since: step.t, last: step.t, is_in_operation });
     }
 
-    /// Returns the series that have begun since `earliest`, and go on until the `end`.
+    /// Returns the series that have had a timeout since `earliest`, and go on until the `end`.
     pub(super) fn ongoing(&self, owner: u64, earliest: u64, end: u64) -> Vec<&Poll> {
         let all = self.0.get(&owner).into_iter().flatten();
-        all.filter(|it| it.count >= MIN_TIMEOUTS && it.since >= earliest && !it.has_ended(end))
+        all.filter(|it| it.count >= MIN_TIMEOUTS && it.last >= earliest && !it.has_ended(end))
             .collect()
     }
 }

@@ -52,7 +52,7 @@ impl<'a> Sections<'a> {
     pub(super) fn add_writes(&mut self) {
         let Progress { threads, write_logs, end, .. } = self.progress;
         if let Some((first, operation)) = self.followed
-            && let thread = threads.last_in_chain(first, operation)
+            && let Some(thread) = threads.chain(first, operation).pop()
             && let Some(site) = threads.live.get(&thread).and_then(|live| live.site.as_ref())
             && let Some((file, _)) = site.rsplit_once(':')
         {
@@ -170,8 +170,11 @@ impl<'a> Sections<'a> {
     /// first call keeps its details, because a loop of successful calls may be the bug. In a stuck
     /// run, so do the calls between peers: a heartbeat may show that the leader commits nothing.
     pub(super) fn fold_routine_calls(&mut self) {
-        let PeriodWithoutProgress { links, threads, longest_field, .. } = &mut self.period;
-        let has_finding = !threads.is_empty() || longest_field.is_some();
+        let PeriodWithoutProgress { links, threads, longest_field, behind, .. } = &mut self.period;
+        let states = &self.progress.states;
+        // Heartbeats do not explain why a server does not apply what it has committed.
+        let is_unapplied = !behind.is_empty() && behind.iter().all(|&id| states.has_backlog(id));
+        let has_finding = !threads.is_empty() || longest_field.is_some() || is_unapplied;
         if !has_finding && let Some(first) = links.first_mut() {
             first.routine_reply = None;
         }

@@ -9,6 +9,7 @@ use record::step::Step;
 
 use super::faults::Faults;
 use super::{LONG_WAIT_NANOS, MILLISECOND};
+use crate::text::heuristics::{Counter, counter_kind};
 use crate::text::servers::servers_by_value;
 use crate::text::state_table::{Fields, MAX_VALUE_LEN, VIEW_PREFIX};
 use crate::text::{WIDE_LIST_BYTES, fmt_secs, payload};
@@ -66,6 +67,15 @@ impl States {
 
     pub(super) fn value(&self, server: u64, name: &str) -> Option<&str> {
         Some(&self.servers.get(&server)?.values.iter().find(|it| it.0 == name)?.1)
+    }
+
+    /// Returns whether a server's state shows entries that are committed, but not applied.
+    pub(super) fn has_backlog(&self, server: u64) -> bool {
+        let Some(State { values, .. }) = self.servers.get(&server) else { return false };
+        let number =
+            |kind| values.iter().find(|it| counter_kind(&it.0) == Some(kind))?.1.parse().ok();
+        let numbers: Option<(u64, u64)> = number(Counter::Applied).zip(number(Counter::Commit));
+        numbers.is_some_and(|(applied, commit)| applied < commit)
     }
 
     pub(super) fn record_save(&mut self, server: u64, state: u64, snapshot: u64) {

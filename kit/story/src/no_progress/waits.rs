@@ -1,4 +1,7 @@
 //! Groups the threads at the end of a run by the source line at which they wait or poll.
+//!
+//! The threads of the awaited operation come first. Then come the holders of contended locks, the
+//! clients, the rows that set a server apart, and the longest waits.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +16,9 @@ use crate::text::servers::server_list;
 const POLLS: &str = "a polling loop";
 const UNREACHABLE: &str = "RPC, unreachable";
 
+/// So many threads at one line are worth a row, however short their waits are.
+const MANY_THREADS: usize = 20;
+
 /// What one thread does at one line.
 struct Waiter {
     party: Party,
@@ -23,12 +29,30 @@ struct Waiter {
     since: Option<u64>,
     /// The server that it calls.
     callee: Option<u64>,
+    /// Whether it has only just blocked, or exists only for one call.
+    is_transient: bool,
+}
+
+impl Waiter {
+    fn new(
+        party: Party,
+        thread: Option<u64>,
+        what: &str,
+        site: String,
+        since: Option<u64>,
+    ) -> Self {
+        let what = what.to_owned();
+        Waiter { party, thread, what, site, since, callee: None, is_transient: false }
+    }
+
+    fn waits_in(&self, operations: &[&str]) -> bool {
+        operations.iter().any(|it| self.what.contains(it))
+    }
 }
 
 impl Progress {
-    /// Returns a row for each line. The holders of contended locks come first, then the rows that
-    /// set a server or a client apart, and then the longest waits. With `killed`, the threads that
-    /// this server has left count too.
+    /// Returns a row for each line whose threads are not idle. With `killed`, the threads that this
+    /// server has left count too.
     pub(super) fn waits(&self, killed: Option<u64>) -> Vec<Wait> {
         let mut waiters = Vec::new();
         for (&thread, live) in &self.threads.live {
@@ -41,14 +65,20 @@ impl Progress {
         }
         for server in self.live_servers() {
             for poll in self.threads.handler_polls.ongoing(server, self.period_start, self.end) {
-                let site = poll.site();
-                if waiters.iter().all(|it| it.site != site) {
-                    let what = "handlers time out".to_owned();
-                    let (party, since) = (Party::Server(server), Some(poll.since));
-                    waiters.push(Waiter { party, thread: None, what, site, since, callee: None });
+                let (party, site) = (Party::Server(server), poll.site());
+                if waiters.iter().all(|it| it.site != site || it.party != party) {
+                    let since = Some(poll.since.max(self.period_start));
+                    waiters.push(Waiter::new(party, None, "handlers time out", site, since));
                 }
             }
         }
+        if self.stops_clocks {
+            // The test decides when these waits end.
+            let timed = [POLLS, "sleep", "time"];
+            waiters.retain(|it| !it.waits_in(&timed) || self.blocks_others(it));
+        }
+        let followed = self.threads.first_pending();
+        let chain = followed.map_or_default(|(first, it)| self.threads.chain(first, it));
         let mut lines: BTreeMap<_, Vec<&Waiter>> = BTreeMap::new();
         for waiter in &waiters {
             // Servers have clerks too, so they may wait at the same line as clients.
@@ -57,19 +87,29 @@ impl Progress {
         }
         let mut rows = Vec::new();
         for (key, group) in &lines {
-            let (mut row, differs) = self.summarize_line(group);
+            let mut row = self.summarize_line(group);
             // For example, clients in `acquire` and in `release` may wait in the same clerk.
             if let Some((site, _, Some(function))) = key
                 && lines.keys().flatten().filter(|it| it.0 == *site && it.2.is_some()).count() > 1
             {
                 row.owners += &format!(" in {function}");
             }
-            let holds_lock =
-                group.iter().filter_map(|it| it.thread).any(|it| self.blocks_others(it));
-            if holds_lock {
-                row.what += " with a lock held";
+            let holds_lock = group.iter().any(|it| self.blocks_others(it));
+            let is_followed = group.iter().filter_map(|it| it.thread).any(|it| chain.contains(&it));
+            let is_client = group[0].party.server().is_none();
+            let is_shared = self.is_on_all_peers(group);
+            let is_left = group.iter().any(|it| it.party.server() == killed);
+            let matters = is_followed || holds_lock || is_client || is_left || key.is_none();
+            if !matters && self.is_idle(group, is_shared) {
+                continue;
             }
-            rows.push(((key.is_none(), !holds_lock, !differs, row.what == POLLS, row.since), row));
+            let is_uniform = is_shared && row.since_on.is_empty();
+            let subject = (!is_followed, key.is_none(), !holds_lock, !is_client);
+            let rank = (subject, is_uniform, row.what == POLLS, row.since);
+            if holds_lock {
+                row.what += ", lock held";
+            }
+            rows.push((rank, row));
         }
         rows.sort_by_key(|(rank, _)| *rank);
         rows.into_iter().map(|(_, row)| row).collect()
@@ -81,8 +121,33 @@ impl Progress {
     }
 
     /// Returns whether a thread holds a lock that another one waits for.
-    fn blocks_others(&self, thread: u64) -> bool {
-        self.threads.holders.contains(&thread)
+    fn blocks_others(&self, waiter: &Waiter) -> bool {
+        waiter.thread.is_some_and(|it| self.threads.holders.contains(&it))
+    }
+
+    /// The servers of different groups, such as a controller's, may run different code.
+    fn is_on_all_peers(&self, group: &[&Waiter]) -> bool {
+        let servers = set(group.iter().filter_map(|it| it.party.server()));
+        let groups = set(servers.iter().map(|&id| self.names.group_of(id)));
+        let is_peer = |id: &&u64| groups.contains(self.names.group_of(**id));
+        self.live_servers().iter().filter(is_peer).all(|id| servers.contains(id))
+    }
+
+    /// Returns whether the servers' threads at a line look as they do in a healthy run. Before the
+    /// first command none do, because even a ticker may be what fails.
+    fn is_idle(&self, group: &[&Waiter], is_shared: bool) -> bool {
+        let began = self.threads.first_pending().map(|(_, operation)| operation.since);
+        // A thread that has slept through the awaited operation may have missed a notification.
+        let awaits_work = |it: &Waiter| {
+            it.waits_in(&["wait", "recv", "select"])
+                && began.is_some_and(|began| it.since >= Some(began))
+                && !it.party.server().is_some_and(|id| self.states.has_backlog(id))
+        };
+        let is_routine = |it: &&Waiter| {
+            it.is_transient && (is_shared || group.len() < MANY_THREADS)
+                || is_shared && (it.what == POLLS || awaits_work(it))
+        };
+        self.threads.has_work() && group.iter().all(is_routine)
     }
 
     /// Returns the function that the test has called on a thread, such as `acquire`.
@@ -97,10 +162,8 @@ impl Progress {
         let began = operation.map(|it| it.since);
         // The test calls some servers directly, on the threads of its clients.
         let party = operation.map_or(&live.party, |it| &it.client);
-        let waiter = |what: &str, site: String, since| {
-            let (party, what) = (party.clone(), what.to_owned());
-            Waiter { party, thread: Some(thread), what, site, since, callee: None }
-        };
+        let waiter =
+            |what, site, since| Waiter::new(party.clone(), Some(thread), what, site, since);
         let mut found = Vec::new();
         // A thread that others wake very often does not spin.
         if live.since.is_none() || live.holder.is_some() {
@@ -116,12 +179,13 @@ impl Progress {
         let now =
             call.map(|it| (it.site.as_str(), it.since)).or(live.site.as_deref().zip(live.since));
         let Some((site, since)) = now.filter(|(site, _)| !site.is_empty()) else { return found };
-        if since + LONG_WAIT_NANOS > self.end && !found.is_empty() {
+        let is_short = since + LONG_WAIT_NANOS > self.end;
+        if is_short && !found.is_empty() {
             // This short wait is a part of the loop.
             return found;
         }
         // A long-lived thread keeps its own row, because its other work waits too.
-        let has_other_work = self.blocks_others(thread)
+        let has_other_work = self.threads.holders.contains(&thread)
             || operation.is_some()
             || self.threads.spawn_site(thread).is_some();
         let what = match call {
@@ -131,12 +195,12 @@ impl Progress {
         };
         found.retain(|it| it.site != site);
         let callee = call.and_then(|it| it.key.to).filter(|_| what == "RPC");
-        found.push(Waiter { callee, ..waiter(what, site.to_owned(), Some(since)) });
+        let is_transient = is_short || call.is_some() && !has_other_work;
+        found.push(Waiter { callee, is_transient, ..waiter(what, site.to_owned(), Some(since)) });
         found
     }
 
-    /// Returns the row of a line, and whether it sets some servers or clients apart.
-    fn summarize_line(&self, group: &[&Waiter]) -> (Wait, bool) {
+    fn summarize_line(&self, group: &[&Waiter]) -> Wait {
         // A poll says less than a wait that never ends, such as that of a leader without a timer.
         let oldest = group.iter().min_by_key(|it| (it.what == POLLS, it.since));
         let oldest = oldest.expect("a line has a thread");
@@ -160,16 +224,9 @@ impl Progress {
             it.what == oldest.what && it.since <= oldest.since.map(|t| t + LONG_WAIT_NANOS)
         };
         let longest = set(group.iter().filter(is_old).filter_map(|it| it.party.server()));
-        let has_laggards = longest != servers && ![POLLS, UNREACHABLE].contains(&&*oldest.what);
-        if has_laggards {
+        if longest != servers && ![POLLS, UNREACHABLE].contains(&&*oldest.what) {
             row.since_on = server_list(longest);
         }
-        // The servers of different groups, such as a controller's, may run different code.
-        let groups = set(servers.iter().map(|&id| self.names.group_of(id)));
-        let lacks_peer = self
-            .live_servers()
-            .iter()
-            .any(|&id| !servers.contains(&id) && groups.contains(self.names.group_of(id)));
-        (row, servers.is_empty() || has_laggards || lacks_peer)
+        row
     }
 }

@@ -40,21 +40,14 @@ pub(crate) fn shown_steps(run: &Run, ranked: &[usize], evidence: &Evidence) -> V
     };
     let briefs = Briefs::new(run, &[], evidence);
     let mut shown = Vec::new();
-    let mut lacks_request = false;
     for (rank, &index) in ranked.iter().enumerate() {
         if budget == 0 {
             break;
-        }
-        let is_request = evidence.requests.contains(&index);
-        if lacks_request && !is_request && run[index].is_client_call() {
-            continue;
         }
         let cost = briefs.cost(index, rank);
         if cost <= budget || rank == 0 {
             budget = budget.saturating_sub(cost);
             shown.push(index);
-        } else {
-            lacks_request |= is_request;
         }
     }
     shown.extend(&evidence.named.steps);

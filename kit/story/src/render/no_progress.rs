@@ -62,7 +62,7 @@ pub(crate) fn lines(
         lines.extend(state_table::lines(&heading, &period.fields, length));
     }
     if !period.overdue.is_empty() {
-        lines.extend(paragraph("", &period.overdue.join("; ")));
+        lines.extend(paragraph("", &format!("`Instant` fields: {}", period.overdue.join("; "))));
     }
     for sentence in period.threads.iter().chain(&period.longest_field) {
         lines.extend(paragraph("", &annotate(sentence)));

@@ -4,21 +4,19 @@ use printing::escaped;
 use record::progress::Wait;
 use record::story::Story;
 
-use crate::text::wrap::{paragraph, wrap_after};
+use crate::text::wrap::paragraph;
 use crate::text::{Annotate, Length, WIDTH, fmt_secs, table};
 
-/// With the footer, a longer table would push its first rows off the screen.
+/// In rows of the screen. With the footer, a longer table would push its first rows off the screen.
 const MAX_ROWS: usize = 12;
 
 pub(crate) fn lines(story: &Story, length: Length, annotate: Annotate) -> Vec<String> {
     let Some(waits @ [_, ..]) = story.stretch.as_ref().map(|it| &it.waits[..]) else {
         return Vec::new();
     };
-    let shown = if length == Length::Core { &waits[..waits.len().min(MAX_ROWS)] } else { waits };
     let mut rows = vec![["threads", "wait in", "since", "at"].map(str::to_owned).to_vec()];
-    for Wait { owners, count, what, since, since_on, site, .. } in shown {
-        let who =
-            if *count == 0 { format!("  {owners}") } else { format!("  {count} of {owners}") };
+    for Wait { owners, count, what, since, since_on, site, .. } in waits {
+        let who = if *count > 1 { format!("  {owners} ({count})") } else { format!("  {owners}") };
         let mut since = since.map(fmt_secs).unwrap_or_default();
         if !since_on.is_empty() {
             since += &format!(" ({since_on})");
@@ -26,23 +24,25 @@ pub(crate) fn lines(story: &Story, length: Length, annotate: Annotate) -> Vec<St
         rows.push(vec![who, what.clone(), since, annotate(site)]);
     }
     if table::width(&table::align(&rows)) > WIDTH {
-        for (row, wait) in rows[1..].iter_mut().zip(shown) {
+        for (row, wait) in rows[1..].iter_mut().zip(waits) {
             if !is_ambiguous(&wait.site, waits) {
                 row[3] = without_folders(&row[3]).to_owned();
             }
         }
     }
     let mut lines = Vec::new();
-    for (mut line, row) in table::align(&rows).into_iter().zip(&rows) {
-        // A ragged row is easier to read than a wrapped one.
-        if line.chars().count() > WIDTH {
-            line = escaped(&row.join("  ")).into_owned();
+    for (number, (line, row)) in table::align(&rows).into_iter().zip(&rows).enumerate() {
+        let mut block = vec![line];
+        if number > 0 && table::width(&block) > WIDTH {
+            // Only the location moves, so that each value stays below its heading.
+            block[0] = block[0].trim_end_matches(&*escaped(&row[3])).trim_end().to_owned();
+            block.extend(paragraph("    ", &format!("at {}", row[3])));
         }
-        lines.extend(wrap_after("", &line, 6, WIDTH));
-    }
-    if shown.len() < waits.len() {
-        let more = waits.len() - shown.len();
-        lines.extend(paragraph("  ", &format!("and {more} more; a bundle's page has them all")));
+        if length == Length::Core && lines.len() + block.len() > MAX_ROWS {
+            lines.push(format!("  and {} more; a bundle's page has them", rows.len() - number));
+            break;
+        }
+        lines.extend(block);
     }
     lines
 }

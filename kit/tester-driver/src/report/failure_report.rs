@@ -320,7 +320,14 @@ fn symptom(failed: &FailedRun) -> Vec<String> {
     let has_steps = explanation.summary.is_some() || !explanation.matches.is_empty();
     let is_brief = has_steps && !failed.run.options.config.backtrace;
     // The summary of the period without progress already lists the relevant threads.
-    if is_brief && failed.violation_lines().is_empty() && finding.kind == FailureKind::TimeLimit {
+    let period = explanation.summary.as_ref().and_then(|it| it.story.stretch.as_ref());
+    let is_listed = match finding.kind {
+        FailureKind::Deadlock if finding.threads.is_empty() => {
+            period.is_some_and(|it| !it.waits.is_empty())
+        }
+        kind => kind == FailureKind::TimeLimit,
+    };
+    if is_brief && failed.violation_lines().is_empty() && is_listed {
         details.clear();
     }
     // These messages end with a list of threads.
@@ -381,7 +388,7 @@ fn todo_line(failed: &FailedRun, task: &str, screen: &mut Screen) -> String {
 }
 
 pub(crate) fn format_backtrace(backtrace: &Backtrace) -> String {
-    format!("backtrace of {}:\n{}", backtrace.thread, backtrace.frames)
+    format!("{}{}:\n{}", record::bundle::BACKTRACE_HEADING, backtrace.thread, backtrace.frames)
 }
 
 #[cfg(test)]

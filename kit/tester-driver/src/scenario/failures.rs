@@ -141,13 +141,11 @@ impl Stage {
         });
         let holder = blocker().and_then(|(id, _)| threads.iter().find(|it| it.thread == id));
         self.suspect(server, holder);
-        for thread in threads {
-            self.context.explain(thread.text);
-        }
         if let Some(hint) = self.blocked_hints.with(|hints| hints[server].take()) {
             self.context.hint(hint);
         }
-        let why = format!("`{method}` of S{server} does not return while the messages wait");
+        let mut why = format!("`{method}` of S{server} does not return while the messages wait");
+        why.extend(threads.iter().map(|thread| format!("\n{}", thread.text)));
         self.fail(finding!(Deadlock { servers: [server] }), &why)
     }
 
