@@ -143,9 +143,14 @@ impl Progress {
                 && began.is_some_and(|began| it.since >= Some(began))
                 && !it.party.server().is_some_and(|id| self.states.has_backlog(id))
         };
+        // Without clients, a loop that no constructor has started is the work, as a proposer is.
+        let ticks = |it: &Waiter| {
+            let is_background = it.thread.and_then(|id| self.threads.spawn_site(id)).is_some();
+            it.what == POLLS && (began.is_some() || is_background)
+        };
         let is_routine = |it: &&Waiter| {
             it.is_transient && (is_shared || group.len() < MANY_THREADS)
-                || is_shared && (it.what == POLLS || awaits_work(it))
+                || is_shared && (ticks(it) || awaits_work(it))
         };
         self.threads.has_work() && group.iter().all(is_routine)
     }
