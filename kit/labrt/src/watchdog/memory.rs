@@ -75,8 +75,9 @@ pub fn is_out_of_memory() -> bool {
 }
 
 pub(super) struct MemoryWatch {
-    /// Linux starts a process with the peak of its parent.
-    first_peak: u64,
+    /// The memory in use before the first run. The peak would not do, because Linux starts a
+    /// process with the peak of its parent.
+    held_at_first: u64,
     /// The peak at the previous check.
     peak: u64,
     most_runs: u64,
@@ -87,7 +88,8 @@ pub(super) struct MemoryWatch {
 impl MemoryWatch {
     pub(super) fn new() -> Self {
         let peak = platform::peak_memory();
-        MemoryWatch { first_peak: peak, peak, most_runs: 0, earlier_times: None }
+        let held_at_first = resident_memory().unwrap_or(peak);
+        MemoryWatch { held_at_first, peak, most_runs: 0, earlier_times: None }
     }
 
     /// Does not return if the process has grown beyond the limit of its runs.
@@ -108,11 +110,12 @@ impl MemoryWatch {
             let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
             let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
             let thread = threads.max_by_key(load).unwrap_or(runs[0].thread());
-            let starts = runs.iter().filter_map(|run| run.held_at_start);
+            // On a busy machine, many runs may have ended since the watchdog has listed these.
+            let starts = runs.iter().filter(|run| !run.is_over()).filter_map(|it| it.held_at_start);
             let before = starts.fold(HELD_AT_LATEST_START.load(Relaxed), u64::min);
-            let left_behind = before.saturating_sub(self.first_peak);
+            let left_behind = before.saturating_sub(self.held_at_first);
             let is_old = earlier.iter().any(|it| it.0 == thread);
-            if left_behind > (peak - self.first_peak) / 4 * 3
+            if left_behind > peak.saturating_sub(self.held_at_first) / 4 * 3
                 && !(is_old && is_busy_outside(runs, thread))
             {
                 report_leak(before, peak);

@@ -140,7 +140,14 @@ fn memory_that_earlier_runs_have_leaked_is_not_blamed_on_a_loop() {
         // The watchdog must find the process in a run.
         labstd::__private::real::thread::sleep(Duration::from_millis(2));
     };
-    let Some(output) = child.run(|| test("Test: leaks", leak)) else { return };
+    let leak_after_a_peak = || {
+        // Linux starts a process with the peak of its parent, which may be above the limit.
+        if cfg!(target_os = "linux") {
+            drop(black_box(vec![1_u8; 200_000_000]));
+        }
+        test("Test: leaks", leak);
+    };
+    let Some(output) = child.run(leak_after_a_peak) else { return };
     assert!(!output.passed() && !output.stderr.contains("a loop"), "{output:?}");
     output.assert_contains(&["earlier runs in this process have left ", "dstest"]);
 }
