@@ -27,7 +27,7 @@ pub struct Code(BTreeMap<PathBuf, String>);
 #[derive(Debug)]
 pub struct Present {
     root: PathBuf,
-    labs: RefCell<BTreeMap<PathBuf, LabHashes>>,
+    labs: RefCell<BTreeMap<PathBuf, LabHash>>,
 }
 
 impl Present {
@@ -39,7 +39,7 @@ impl Present {
     /// Returns the code of the labs in these folders.
     pub fn code(&self, labs: &[PathBuf]) -> Code {
         let labs = labs.iter().map(|lab| lab.strip_prefix(&self.root).unwrap_or(lab));
-        Code(labs.map(|lab| (lab.to_owned(), self.lab_hashes(lab).hash)).collect())
+        Code(labs.map(|lab| (lab.to_owned(), self.lab_hash(lab).hash)).collect())
     }
 
     /// Returns whether a batch ran the current code. Legacy batches have only a timestamp, which is
@@ -47,39 +47,33 @@ impl Present {
     pub fn has(&self, batch: &Batch, labs: &[PathBuf]) -> bool {
         match &batch.code {
             Some(code) => self.has_code(code),
-            None => labs.iter().all(|lab| self.lab_hashes(lab).last_modified <= Some(batch.began)),
+            None => labs.iter().all(|lab| self.lab_hash(lab).last_modified <= Some(batch.began)),
         }
     }
 
     /// Returns whether these are the hashes of the current code.
     pub fn has_code(&self, Code(hashes): &Code) -> bool {
-        !hashes.is_empty() && hashes.iter().all(|(lab, hash)| self.lab_hashes(lab).has_hash(hash))
+        !hashes.is_empty() && hashes.iter().all(|(lab, hash)| self.lab_hash(lab).hash == *hash)
     }
 
-    fn lab_hashes(&self, lab: &Path) -> LabHashes {
+    fn lab_hash(&self, lab: &Path) -> LabHash {
         let mut labs = self.labs.borrow_mut();
-        labs.entry(self.root.join(lab)).or_insert_with_key(|folder| LabHashes::read(folder)).clone()
+        labs.entry(self.root.join(lab)).or_insert_with_key(|folder| LabHash::read(folder)).clone()
     }
 }
 
 #[derive(Clone, Debug)]
-struct LabHashes {
+struct LabHash {
     hash: String,
-    /// The hash that earlier releases stored. It omits scenarios, and depends on Rust's version.
-    legacy_hash: String,
     last_modified: Option<SystemTime>,
 }
 
-impl LabHashes {
+impl LabHash {
     fn read(folder: &Path) -> Self {
         let mut files = rust_files(folder);
         // The student's own tests change no other result.
         files.retain(|it| !(it.ends_with("mine.rs") && it.starts_with(folder.join("tests"))));
         let sources = read_with_includes(folder, files);
-        let mut legacy_hash = DefaultHasher::new();
-        for (file, contents) in &sources {
-            (file.strip_prefix(folder).unwrap_or(file), hash_of(contents)).hash(&mut legacy_hash);
-        }
         #[expect(deprecated, reason = "std specifies the algorithm of no other hasher")]
         let mut hash = std::hash::SipHasher::new();
         let mut last_modified = None;
@@ -92,15 +86,7 @@ impl LabHashes {
             hash.write(&contents);
             last_modified = last_modified.max(modified_time(&file));
         }
-        LabHashes {
-            hash: format!("{:016x}", hash.finish()),
-            legacy_hash: format!("{:016x}", legacy_hash.finish()),
-            last_modified,
-        }
-    }
-
-    fn has_hash(&self, hash: &str) -> bool {
-        self.hash == hash || self.legacy_hash == hash
+        LabHash { hash: format!("{:016x}", hash.finish()), last_modified }
     }
 }
 
@@ -205,7 +191,7 @@ mod tests {
         let lab = tempfile::tempdir().unwrap();
         fs::write(lab.path().join("lib.rs"), "code").unwrap();
         // OpenSSL's result for "lib.rs 4\ncode" and a key of zeros.
-        assert_eq!(LabHashes::read(lab.path()).hash, "f5900f7017e8b482");
+        assert_eq!(LabHash::read(lab.path()).hash, "f5900f7017e8b482");
     }
 
     #[test]

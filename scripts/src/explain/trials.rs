@@ -228,7 +228,7 @@ impl Trials {
                 let why = error.or(failure.message.lines().next()).unwrap_or_default();
                 Trial::Unusable(format!("{} with seed {:#x}: {why}", test.name(), spec.seed))
             }
-            (None, None) => Trial::Unusable(format!("{} is no simulated test", test.name())),
+            (None, None) => Trial::Unusable(format!("{} is not a simulated test", test.name())),
         }
     }
 }

@@ -51,11 +51,12 @@ fn batches_that_shared_their_seeds_round_trip() {
 
 #[test]
 fn a_result_with_a_hash_is_current_until_its_sources_change() {
-    check_source_hashes("0a1c48d3");
-    check_source_hashes("1fee1aa3");
+    // Release 0a1c48d3 has another hash function, so its results open, but are never current.
+    check_source_hashes("0a1c48d3", false);
+    check_source_hashes("1fee1aa3", true);
 }
 
-fn check_source_hashes(release: &str) {
+fn check_source_hashes(release: &str, can_be_current: bool) {
     let sources: BTreeMap<String, String> =
         serde_json::from_str(&read(release_fixture(release).join("sources.json"))).unwrap();
     for (edited, is_outdated) in [
@@ -65,7 +66,7 @@ fn check_source_hashes(release: &str) {
         (Some("kvraft/Cargo.toml"), true),
         (Some("kvraft/src/lib.rs"), true),
         (Some("kvraft/src/name.txt"), true),
-        (Some("kvraft/scenarios/three.scenario"), release != "0a1c48d3"),
+        (Some("kvraft/scenarios/three.scenario"), true),
         (Some("raft/src/lib.rs"), true),
     ] {
         let folder = workspace_with_results(release, 2024);
@@ -82,7 +83,8 @@ fn check_source_hashes(release: &str) {
         let status = lab_status_output(folder.path());
         // One run is from `cargo test`, and two are from dstest.
         assert!(status.contains("kvraft 4A 2 of 14 3 of 3 "), "{edited:?}: {status}");
-        assert_eq!(status.contains("before your last change"), is_outdated, "{edited:?}: {status}");
+        let is_current = !status.contains("before your last change");
+        assert_eq!(is_current, can_be_current && !is_outdated, "{edited:?}: {status}");
     }
 }
 
