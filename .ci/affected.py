@@ -16,7 +16,7 @@ from typing import Any
 # Targets that read these files at run time, or test them from a different package.
 EXTRA_TARGETS = {
     r"kit/|labrpc/|Cargo\.(toml|lock)$": ["test raft", "test kvraft"],
-    r"kit/(tester|tester-core|tester-driver|slips)/": ["test tester", "test imports"],
+    r"kit/(tester|tester-core|tester-driver|lints)/": ["test tester", "test imports"],
     r"kit/tester-mapreduce": ["test mapreduce"],
     r"kit/labstd/": ["test in_simulator", "test in_real_time", "test under_tester"],
     r"course/starter/": ["test habits", "test handout"],

@@ -46,7 +46,7 @@ const KIT_PACKAGES: [&str; 19] = [
     "printing",
     "record",
     "record-text",
-    "slips",
+    "lints",
     "story",
     "tester",
     "tester-core",

@@ -178,7 +178,7 @@ impl Collector {
             add_hints(finding, remarks, waits);
         }
         if self.test.uses_real_files() && finding.kind != FailureKind::Todo {
-            finding.shared_static = slips::changing_static();
+            finding.shared_static = lints::changing_static();
         }
     }
 

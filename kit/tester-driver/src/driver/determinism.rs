@@ -30,7 +30,7 @@ pub(super) fn check(test: &Test, first: Outcome) -> Outcome {
     let later = [(); 2].map(|()| run_once(test, &options, RunSetup::default()));
     let failure = diagnose_mismatch(&first, &second, &later);
     let mut finding = Finding::new(FailureKind::NotDeterministic).hint(HINT);
-    finding.shared_static = test.uses_real_files().then(slips::changing_static).flatten();
+    finding.shared_static = test.uses_real_files().then(lints::changing_static).flatten();
     Outcome::Failed(match first {
         Outcome::Passed(passed) => FailedRun::new(passed.run, failure, finding),
         Outcome::Failed(failed) => FailedRun { failure, finding, ..failed },

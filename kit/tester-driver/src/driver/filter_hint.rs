@@ -111,7 +111,7 @@ fn is_binary_named(package: &str) -> bool {
 
 /// Returns this binary's name if it ends in a hash, as Cargo's test binaries do.
 fn binary_name() -> Option<String> {
-    slips::test_crate_name(&tester_core::platform::self_path()).map(|name| name.replace('_', "-"))
+    lints::test_crate_name(&tester_core::platform::self_path()).map(|name| name.replace('_', "-"))
 }
 
 /// Returns this binary's tests, except unit tests: those in a `tests` module or under `src`.

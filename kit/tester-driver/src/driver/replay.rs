@@ -183,7 +183,7 @@ fn with_nondeterminism_note(mut first: Outcome) -> Outcome {
 /// Explains why only the replay without states has matched the run. If the code bypasses the
 /// simulator, as with a real thread pool, any replay may differ by chance.
 fn missing_states_note() -> String {
-    let note = if slips::find().of_machine.is_empty() { SIDE_EFFECT_NOTE } else { BYPASS_NOTE };
+    let note = if lints::find().of_machine.is_empty() { SIDE_EFFECT_NOTE } else { BYPASS_NOTE };
     note.to_owned()
 }
 

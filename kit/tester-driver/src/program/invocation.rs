@@ -107,7 +107,7 @@ impl Invocation {
     pub(crate) fn all_tests(&self) -> &[String] {
         self.all_tests.get_or_init(|| {
             // A doc test or a binary with its own `main` would run again instead of listing.
-            let is_test = slips::test_crate_name(&tester_core::platform::self_path()).is_some();
+            let is_test = lints::test_crate_name(&tester_core::platform::self_path()).is_some();
             if is_test && !self.has_any(&["--list"]) {
                 list_tests(&[""]).unwrap_or_default()
             } else {

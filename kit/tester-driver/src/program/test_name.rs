@@ -106,7 +106,7 @@ impl TestName {
         replay.is_release = folder.is_some_and(|name| name == "release");
         // A package such as `starter-tests` has the tests of many labs, and Cargo may run
         // them only if the command names the binary.
-        let name = slips::test_crate_name(binary).filter(|_| self.package.ends_with("-tests"));
+        let name = lints::test_crate_name(binary).filter(|_| self.package.ends_with("-tests"));
         replay.target = name.map(|name| format!("--test {}", name.replace('_', "-")));
         replay
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use slips::Mentions;
+use lints::Mentions;
 
 use tester_core::rules::comparison::{Candidates, ForwardedMessage, Wanted};
 use tester_core::run::locks::Shared;

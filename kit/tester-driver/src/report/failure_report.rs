@@ -4,8 +4,8 @@
 //! the `TODO ` of a test that reaches a `todo!`. If you reword these, change the tools too.
 
 use labrt::Backtrace;
+use lints::Lints;
 use record::FailureKind;
-use slips::Lints;
 
 use crate::program::invocation::invocation;
 use crate::report::diagnosis::{self, HEAD_TAIL_CHARS, diagnose};
@@ -152,7 +152,7 @@ pub(super) fn find_lints(failed: &FailedRun) -> Lints {
     // A search replaces the report, and parsing the sources would be a third of its time.
     let is_search = !failed.explanation.matches.is_empty();
     if failed.run.is_virtual() && has_report && !is_search && !invocation().is_count_only {
-        slips::find()
+        lints::find()
     } else {
         Lints::default()
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use slips::Functions;
+use lints::Functions;
 
 use crate::program::invocation::invocation;
 use tester_core::replay::steps::is_under_test;

@@ -3,8 +3,8 @@
 //! The rest of a report states what the run has observed. An inferred cause or a piece of advice
 //! may be wrong, so it comes last, and is labelled.
 
+use lints::Lints;
 use record::{FailureKind, Finding, WriteRole};
-use slips::Lints;
 
 use crate::report::failure_report::Screen;
 use crate::report::outcome::FailedRun;

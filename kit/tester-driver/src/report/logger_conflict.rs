@@ -16,7 +16,7 @@ const RESTART_ENV_VAR: &str = "TESTER_OWN_LOGGER";
 /// Returns whether the code under test installs a logger. An ignored `try_init` result causes no
 /// panic and no restart, so this also searches the sources.
 pub(super) fn user_code_installs_logger() -> bool {
-    std::env::var_os(RESTART_ENV_VAR).is_some() || slips::has_own_logger()
+    std::env::var_os(RESTART_ENV_VAR).is_some() || lints::has_own_logger()
 }
 
 /// Watches the panics of all threads. The tester's logger must be installed.

@@ -121,7 +121,7 @@ pub(crate) fn needed_part(test: &TestName) -> char {
         _ => COURSE.get_or_init(read_course).as_ref().and_then(|course| {
             // A package such as `plain-tests` has one binary for each lab.
             let binary = tester_core::platform::self_path();
-            let lab = slips::test_crate_name(&binary)?.replace('_', "-");
+            let lab = lints::test_crate_name(&binary)?.replace('_', "-");
             find_part(course, &lab, test.short_name())
         }),
     };

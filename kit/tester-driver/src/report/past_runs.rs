@@ -157,7 +157,7 @@ pub(crate) fn add_batch(outcomes: &[Outcome]) {
 /// Returns the file for the failed seeds of a test. All builds of the test share it.
 pub(super) fn failed_seeds_path(test: &TestName) -> Option<PathBuf> {
     let build = BUILD.as_ref()?;
-    let stem = slips::test_crate_name(&build.binary)?;
+    let stem = lints::test_crate_name(&build.binary)?;
     let mut name = DefaultHasher::new();
     (&build.workspace, &test.package, stem, &test.path).hash(&mut name);
     Some(build.results_dir.with_file_name(OF_SEEDS).join(format!("{:016x}", name.finish())))
@@ -180,8 +180,8 @@ impl Build {
     fn current() -> Option<Self> {
         let binary = std::env::current_exe().ok()?;
         let package = invocation().package_dir.as_ref()?;
-        let workspace = slips::workspace_of(package);
-        let lab_dirs = slips::with_dependencies(package, workspace);
+        let workspace = lints::workspace_of(package);
+        let lab_dirs = lints::with_dependencies(package, workspace);
         let results_dir = build_folder(&binary)?.join(OF_TESTER);
         let started_at = SystemTime::now();
         Some(Build { results_dir, workspace: workspace.to_owned(), lab_dirs, binary, started_at })

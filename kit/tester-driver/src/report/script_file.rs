@@ -44,7 +44,7 @@ fn save(test: &str, script: &str) -> io::Result<String> {
     std::fs::create_dir_all(folder)?;
     std::fs::write(&path, script)?;
     let package = invocation().package_dir.clone();
-    let relative = package.and_then(|it| path.strip_prefix(slips::workspace_of(&it)).ok());
+    let relative = package.and_then(|it| path.strip_prefix(lints::workspace_of(&it)).ok());
     let shown = relative.unwrap_or(&path);
     Ok(printing::with_slashes(&shown.to_string_lossy()).into_owned())
 }

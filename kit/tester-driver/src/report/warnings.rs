@@ -35,7 +35,7 @@ impl Warnings {
         if !self.is_new("core's atomics") {
             return;
         }
-        let lints = slips::core_atomics();
+        let lints = lints::core_atomics();
         if !lints.is_empty() {
             console::print_wrapped(format!(
                 "warning: the simulator cannot see core::sync::atomic, so the tests may miss races\n    {}\n",

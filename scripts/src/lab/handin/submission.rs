@@ -105,7 +105,7 @@ impl Submission {
             let name = printing::with_slashes(&path.to_string_lossy()).into_owned();
             (name, String::from_utf8_lossy(text).into_owned())
         };
-        slips::static_with_state(files.into_iter().map(text).collect())
+        lints::static_with_state(files.into_iter().map(text).collect())
     }
 
     /// Returns why the code of a lab is incomplete. It may compile all the same.
