@@ -5,5 +5,5 @@ import globals from "globals";
 export default [
   js.configs.recommended,
   { languageOptions: { globals: globals.browser } },
-  { files: ["**/page/*.js"], languageOptions: { sourceType: "script" } },
+  { files: ["**/*.js"], languageOptions: { sourceType: "script" } },
 ];

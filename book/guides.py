@@ -29,6 +29,8 @@ LINK = re.compile(r"(!?)\[([^\[\]]+)\]\(([^():#\s]+)(#[^()\s]*)?\)")
 
 RECORDING_LINK = re.compile(r"\[([^\[\]]+)\]\(([./]*recordings/[^()\s]+)\)\.?\n\n")
 
+PLAYER_FILE = re.compile(r'(src|href)="\.\./\.\./\.\./([^"]+)"')
+
 PUBLISHED_TEXT = re.compile(r"<!-- published\n(.*?)-->\n", re.DOTALL)
 
 
@@ -49,6 +51,11 @@ def place(source: str) -> str:
     return source.removeprefix(CHAPTERS + "/")
 
 
+def data_address(file: Path) -> str:
+    data = base64.b64encode(file.read_bytes()).decode()
+    return f"data:{mimetypes.guess_type(file)[0]};charset=utf-8;base64,{data}"
+
+
 def relink(text: str, source: str, pages: set[str], root: Path, repository: str | None) -> str:
     """Returns the text of the page `source` with links that work among the pages."""
 
@@ -56,8 +63,7 @@ def relink(text: str, source: str, pages: set[str], root: Path, repository: str 
         is_picture, words, file, heading = link.groups("")
         target = join(posixpath.dirname(source), file)
         if is_picture:
-            data = base64.b64encode((root / target).read_bytes()).decode()
-            return f"![{words}](data:{mimetypes.guess_type(target)[0]};base64,{data})"
+            return f"![{words}]({data_address(root / target)})"
         to_top = "../" * place(source).count("/")
         if target == SUMMARY:
             return f"[{words}]({to_top}toc.html)"
@@ -73,9 +79,7 @@ def relink(text: str, source: str, pages: set[str], root: Path, repository: str 
 def with_player(link: re.Match[str], root: Path) -> str:
     # The frame contains the recording, because mdBook would not adjust its address in print.html.
     recording = (root / RECORDINGS / posixpath.basename(link[2])).read_text(encoding="utf-8")
-    player = (root / RECORDINGS / "player.js").read_bytes()
-    address = f"data:text/javascript;charset=utf-8;base64,{base64.b64encode(player).decode()}"
-    recording = recording.replace('src="player.js"', f'src="{address}"')
+    recording = PLAYER_FILE.sub(lambda file: f'{file[1]}="{data_address(root / file[2])}"', recording)
     title, page = (html.escape(text).replace("\n", "&#10;") for text in (link[1], recording))
     return f'{link[0]}<iframe class="recording" title="{title}" srcdoc="{page}"></iframe>\n\n'
 

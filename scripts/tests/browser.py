@@ -471,11 +471,20 @@ def recording(page, root):
     assert page.run("return document.querySelector('#logs .found').style.backgroundColor") == colour
 
 
+def handbook_recordings(page, root):
+    for top in [KIT, root]:
+        page.visit((top / "book/src/recordings/figure-8.html").as_uri() + "#4")
+        page.choose("Next ›")
+        page.expect("#caption", "(a) S0 replicates x to S1 only.")
+        assert page.run("return getComputedStyle(document.body).getPropertyValue('--term-count')")
+        assert page.run("return getComputedStyle(document.body).display") == "flex"
+
+
 def main():
     root = pathlib.Path(sys.argv[1]).resolve()
     in_order = [lost_entry, keyboard, menu_without_storage, time_and_fields, messages, slow_service]
     in_order += [undo_and_redo, new_cluster, script_of_a_release, reload_without_a_build]
-    in_order += [unfinished_code, wrong_code, two_leaders, paxos, kvraft1, recording]
+    in_order += [unfinished_code, wrong_code, two_leaders, paxos, kvraft1, recording, handbook_recordings]
     flows = {it.__name__: it for it in in_order}
     with contextlib.closing(Page()) as page:
         for name in sys.argv[2:] or flows:

@@ -383,11 +383,9 @@ impl Handout {
     }
 }
 
-/// Returns whether a file is a recording that none of these pages links, or a player that no
-/// recording needs.
+/// Returns whether a file is a recording that none of these pages links.
 fn is_unused_recording(source: &Path, pages: &HashMap<PathBuf, String>) -> bool {
     let Ok(name) = source.strip_prefix("book/src/recordings") else { return false };
-    let name = if name == Path::new("player.js") { Path::new("") } else { name };
     let link = format!("recordings/{}", name.display());
     !pages.values().any(|page| page.contains(&link))
 }

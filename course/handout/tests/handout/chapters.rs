@@ -116,9 +116,10 @@ fn walkthroughs_stay_out_until_an_update_asks_for_them() {
 #[test]
 fn the_recordings_are_small_and_come_with_their_labs() {
     let workspace = Workspace::new("--year 2026 --lab raft");
-    assert!(workspace.has("book/src/recordings/split-vote.html"));
     assert!(workspace.has("book/src/recordings/figure-8.html"));
-    assert!(workspace.has("book/src/recordings/player.js"));
+    let page = workspace.read("book/src/recordings/split-vote.html");
+    let player = Vec::from_iter(page.split('"').filter_map(|it| it.strip_prefix("../../../")));
+    assert!(!player.is_empty() && player.iter().all(|file| workspace.has(file)), "{player:?}");
     assert!(!workspace.has("book/src/recordings/competing-proposers.html"));
     let files = fs::read_dir(repo_root().join("book/src/recordings")).unwrap();
     let bytes: u64 = files.map(|file| file.unwrap().metadata().unwrap().len()).sum();

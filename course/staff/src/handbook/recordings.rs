@@ -1,13 +1,13 @@
 //! Checks and renews the recordings of `lab play` that the chapters link.
 //!
-//! `lab play --record` writes a page with its own player. The handbook stores the player once.
+//! `lab play --record` writes a page with its own player. The handbook's pages load the player's
+//! sources instead.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
-use scripts::play::DATA_ELEMENT;
+use scripts::play::{DATA_ELEMENT, HEAD, SHARED_SCRIPTS};
 use toolbox::files::{self, error_context};
 
 use super::chapter::WorkspaceKind;
@@ -15,9 +15,6 @@ use super::workspace::Workspaces;
 
 /// The name of their folder in the book. On the command line, it selects them like a chapter.
 pub(super) const NAME: &str = "recordings";
-
-/// The script that the stored recordings share.
-const PLAYER: &str = "player.js";
 
 /// The year, the lab and the scenario of each recording.
 const SCENARIOS: [(u16, &str, &str); 3] = [
@@ -28,7 +25,7 @@ const SCENARIOS: [(u16, &str, &str); 3] = [
 
 /// Records each scenario, and returns the number of stale files. With `write`, replaces them instead.
 pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Result<usize> {
-    let mut new_files = BTreeMap::new();
+    let mut stale = 0;
     for (year, lab, name) in SCENARIOS {
         // Unlike the reference, a plain solution sends the messages that the chapters describe.
         let workspace = workspaces.solve(root, year, lab)?;
@@ -44,13 +41,8 @@ pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Res
             bail!("cannot record the scenario {name}");
         }
         let page = fs::read_to_string(&new).with_context(|| error_context("read", &new))?;
-        let (recording, player) = split(&page).context("the recorded page lacks its data")?;
-        new_files.insert(format!("{name}.html"), recording);
-        new_files.insert(PLAYER.to_owned(), player);
-    }
-    let mut stale = 0;
-    for (name, text) in new_files {
-        let path = format!("{}/{NAME}/{name}", super::CHAPTERS_DIR);
+        let text = with_linked_player(&page).context("the recorded page lacks its data")?;
+        let path = format!("{}/{NAME}/{name}.html", super::CHAPTERS_DIR);
         if fs::read_to_string(root.join(&path)).is_ok_and(|stored| stored == text) {
             continue;
         }
@@ -65,16 +57,17 @@ pub(super) fn check(root: &Path, mut workspaces: Workspaces, write: bool) -> Res
     Ok(stale)
 }
 
-/// Splits a page into a page with only its data, and a script that writes the rest. A browser loads
-/// such a script from a local file too, which it refuses for a module.
-fn split(page: &str) -> Option<(String, String)> {
-    let (markup, rest) = page.split_once(DATA_ELEMENT)?;
-    let (data, code) = rest.split_once("</script>\n")?;
-    let recording = format!(
-        "<!doctype html>\n<meta charset=\"utf-8\">\n{DATA_ELEMENT}{data}</script>\n\
-         <script src=\"{PLAYER}\"></script>\n"
-    );
-    let quoted = [markup, code].concat().replace('\\', "\\\\");
-    let quoted = quoted.replace('`', "\\`").replace("${", "\\${");
-    Some((recording, format!("// @ts-check\ndocument.write(`{quoted}`);\n")))
+/// Returns a page with the same data that loads the player's sources. They have the same paths in
+/// the kit and in a workspace.
+fn with_linked_player(page: &str) -> Option<String> {
+    let (data, _) = page.split_once(DATA_ELEMENT)?.1.split_once("</script>")?;
+    let player = "../../../scripts/src/play/browser";
+    let mut page = HEAD.to_owned();
+    for style in ["../../../kit/timeline/src/page/terms", &format!("{player}/page")] {
+        page += &format!("<link rel=\"stylesheet\" href=\"{style}.css\">\n");
+    }
+    for name in SHARED_SCRIPTS.iter().map(|(name, _)| *name).chain(["recording"]) {
+        page += &format!("<script defer src=\"{player}/{name}.js\"></script>\n");
+    }
+    Some(format!("{page}{DATA_ELEMENT}{data}</script>\n"))
 }

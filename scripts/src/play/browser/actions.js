@@ -1,11 +1,9 @@
 // @ts-check
 // Decides which actions apply to a party or a message. Each action is one line of a scenario.
 
-/** @import { Message, Party } from "./frames.js" */
-import { sharesLink } from "./messages.js";
-import { animateNextStep, enqueue } from "./playback.js";
-import { append, endStepHere } from "./session.js";
-import { actionPicture, commandOf, currentPicture, endOf, lineOf, state } from "./state.js";
+/* global actionPicture, animateNextStep, append, commandOf, currentPicture, endOf, endStepHere, enqueue */
+/* global lineOf, sharesLink, state */
+/* exported messageActions, partyActions, perform, wouldCut */
 
 /** @type {Record<string, string>} */
 const MESSAGE_HELP = {
@@ -14,7 +12,7 @@ const MESSAGE_HELP = {
 };
 
 /** Runs a command after the current step. `$` stands for a new word. @param {string} command */
-export function perform(command) {
+function perform(command) {
   enqueue(async () => {
     await append(command.replace(/ \$(?= |$)/, ` ${newWord()}`));
     await animateNextStep();
@@ -38,7 +36,7 @@ function action(label, command) {
 }
 
 /** @param {Party} party */
-export function partyActions(party) {
+function partyActions(party) {
   if (!canAct()) return [];
   const actions = party.actions.map(([label, command]) => action(label, command));
   if (wouldCut([party.name])) actions.push(action("Cut off from the others", `partition ${party.name}`));
@@ -47,7 +45,7 @@ export function partyActions(party) {
 }
 
 /** Returns whether one of these parties can still reach one of the rest. @param {string[]} names */
-export function wouldCut(names) {
+function wouldCut(names) {
   const { partition, parties } = actionPicture();
   const groups = partition.length > 0 ? partition : [parties.map((party) => party.name)];
   return groups.some((group) => {
@@ -57,7 +55,7 @@ export function wouldCut(names) {
 }
 
 /** @param {Message} message */
-export function messageActions(message) {
+function messageActions(message) {
   if (!canAct()) return [];
   const labels = [];
   if (!message.is_blocked) labels.push(message.is_held ? "Release" : "Deliver");

@@ -1,12 +1,9 @@
 // @ts-check
 // Handles the mouse and the keys that move through a script, and the menus of the ring.
 
-/** @import { Action } from "./dom.js" */
-import { button, byId, html, restoreFocus } from "./dom.js";
-import { contentsOf, titleOf } from "./messages.js";
-import { animateNextStep, enqueue, togglePlay } from "./playback.js";
-import { START, actionPicture, currentPicture, hooks, state } from "./state.js";
-import { showActionPicture, showPicture, showStep } from "./view.js";
+/* global actionPicture, animateNextStep, button, byId, contentsOf, currentPicture, enqueue, hooks, html */
+/* global restoreFocus, showActionPicture, showPicture, showStep, START, state, titleOf, togglePlay */
+/* exported closeMenu */
 
 /** A presenter's remote control sends PageUp and PageDown. @type {Record<string, () => void>} */
 const KEYS = {
@@ -64,7 +61,7 @@ function openMenu(box, title, text, actions) {
   menu.querySelector("button")?.focus();
 }
 
-export function closeMenu() {
+function closeMenu() {
   menu.hidden = true;
   menu.replaceChildren();
   restoreFocus();

@@ -1,27 +1,29 @@
 // @ts-check
 // Creates and finds elements. A string always becomes a text node, so no value can become markup.
 
+/* exported button, byId, classes, control, html, restoreFocus, svg */
+
 /** @typedef {Node | string | false | null} Child */
 /** @typedef {Record<string, string | number>} Attributes */
 /** @typedef {{label: string, help?: string, run: () => void}} Action */
 
 /** @param {string} id */
-export function byId(id) {
+function byId(id) {
   return /** @type {HTMLElement} */ (document.getElementById(id));
 }
 
 /** Returns a form control. @param {string} id */
-export function control(id) {
+function control(id) {
   return /** @type {HTMLInputElement} */ (byId(id));
 }
 
 /** @param {string} tag @param {Attributes} attributes @param {Child[]} children */
-export function html(tag, attributes = {}, ...children) {
+function html(tag, attributes = {}, ...children) {
   return fill(document.createElement(tag), attributes, children);
 }
 
 /** @param {string} tag @param {Attributes} attributes @param {Child[]} children */
-export function svg(tag, attributes = {}, ...children) {
+function svg(tag, attributes = {}, ...children) {
   return fill(document.createElementNS(byId("ring").namespaceURI, tag), attributes, children);
 }
 
@@ -37,12 +39,12 @@ function fill(element, attributes, children) {
 }
 
 /** Returns the names of the true flags, as a class list. @param {Record<string, unknown>} flags */
-export function classes(flags) {
+function classes(flags) {
   return Object.keys(flags).filter((name) => flags[name]).join(" ");
 }
 
 /** @param {Action} action @param {Attributes} attributes */
-export function button(action, attributes = {}) {
+function button(action, attributes = {}) {
   const element = html("button", { title: action.help ?? "", ...attributes }, action.label);
   element.onclick = action.run;
   return element;
@@ -59,7 +61,7 @@ addEventListener("focusin", () => {
 });
 
 /** Gives the keyboard focus back to an element that was redrawn. */
-export function restoreFocus() {
+function restoreFocus() {
   if (focusedId && document.activeElement === document.body) {
     document.getElementById(focusedId)?.focus({ preventScroll: true });
   }

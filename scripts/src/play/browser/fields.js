@@ -1,9 +1,8 @@
 // @ts-check
 // Draws the table of the servers' own fields, and all times.
 
-/** @import { Party, Picture } from "./frames.js" */
-import { byId, classes, html } from "./dom.js";
-import { START, endOf, state } from "./state.js";
+/* global byId, classes, endOf, html, START, state */
+/* exported drawFields, drawTimes */
 
 /** The limits on the characters of a value. The table takes the first with which all its rows fit. */
 const VALUE_LIMITS = [300, 120, 60, 45, 30];
@@ -11,7 +10,7 @@ const VALUE_LIMITS = [300, 120, 60, 45, 30];
 const INSTANT = new RegExp(`${START.instant}(-?\\d+)`, "g");
 
 /** Draws the fields of all servers side by side, or of one in full. @param {Picture} picture */
-export function drawFields(picture) {
+function drawFields(picture) {
   const all = picture.parties.filter((party) => party.fields.length > 0);
   const selected = all.find((party) => party.name === state.selected);
   const parties = selected ? [selected] : all;
@@ -65,7 +64,7 @@ function withInstants(value = "", clock = 0) {
  * Writes the clocks and the instants, at the fraction `t` of the way from one picture to the next.
  * @param {Picture} before @param {Picture} after @param {number} t
  */
-export function drawTimes(before, after, t) {
+function drawTimes(before, after, t) {
   for (const element of document.querySelectorAll("[data-clock]")) {
     const clock = Number(element.getAttribute("data-clock"));
     const start = before.clocks[clock] ?? 0;

@@ -1,6 +1,8 @@
 // @ts-check
 // Turns frames, which have only changes, into whole pictures. `record::frame` documents the fields.
 
+/* exported BLANK, methods, stepsOf */
+
 /**
  * @typedef {[name: string, value: string]} Field
  * @typedef {{epoch: number | null, text: string, status: string}} Entry
@@ -34,7 +36,7 @@
  */
 
 /** @type {Picture} */
-export const BLANK = {
+const BLANK = {
   ms: 0, clocks: [], parties: [], partition: [], waiting: [], arrived: [], lost: [], output: [], stop: null,
 };
 
@@ -42,10 +44,10 @@ export const BLANK = {
 const ABORT = { is_refusal: false, headline: "the process has ended", parties: [], location: null };
 
 /** The methods in the order of their first messages. @type {Set<string>} */
-export const methods = new Set();
+const methods = new Set();
 
 /** Returns the steps of a run that begins after `picture`. @param {Run} run */
-export function stepsOf(run, picture = BLANK) {
+function stepsOf(run, picture = BLANK) {
   /** @type {Step[]} */
   const steps = [];
   for (const { line, events } of run.steps) {

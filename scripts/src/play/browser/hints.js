@@ -1,10 +1,10 @@
 // @ts-check
 // Writes the caption of a step without a comment: what has happened, and what the user can do next.
 
-/** @import { Party } from "./frames.js" */
-import { actionPicture, commandOf, currentPicture, endOf, hasNextStep, isFlow, state } from "./state.js";
+/* global actionPicture, commandOf, currentPicture, endOf, hasNextStep, isFlow, state */
+/* exported hint */
 
-export function hint() {
+function hint() {
   const sentences = [];
   for (const [i, before] of endOf(state.stepIndex - 1).parties.entries()) {
     sentences.push(...changesOf(before, currentPicture().parties[i]));

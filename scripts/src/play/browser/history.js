@@ -1,7 +1,8 @@
 // @ts-check
 // Keeps the earlier versions of the script for undo and redo, and stores them in the browser.
 
-import { isFile, state } from "./state.js";
+/* global isFile, state */
+/* exported recordChange, restore, setCheckpoint, store, travel, versions */
 
 /** @typedef {{lines: string[], stepIndex: number, scenario: string | null, isAdopted?: boolean}} Version */
 
@@ -11,7 +12,7 @@ const STORAGE_KEY = "lab play";
 const MAX_STORED_VERSIONS = 100;
 
 /** The last version in each list is the nearest one. @type {{undo: Version[], redo: Version[]}} */
-export const versions = { undo: [], redo: [] };
+const versions = { undo: [], redo: [] };
 
 /** The script before the user's current action, until that action changes it. @type {Version | null} */
 let checkpoint = null;
@@ -22,12 +23,12 @@ function currentVersion() {
 }
 
 /** Begins an action. It counts as one change, even if it adds many lines, as slow motion does. */
-export function setCheckpoint() {
+function setCheckpoint() {
   checkpoint = currentVersion();
 }
 
 /** Makes the current action undoable if it has changed the script. */
-export function recordChange() {
+function recordChange() {
   if (!checkpoint || checkpoint.lines.length === 0) return;
   if (checkpoint.lines.join("\n") === state.lines.join("\n") && checkpoint.scenario === state.scenario) return;
   versions.undo.push(checkpoint);
@@ -39,7 +40,7 @@ export function recordChange() {
  * Goes to the nearest version. If `play` fails, the history keeps that version.
  * @param {"undo" | "redo"} direction @param {(version: Version) => Promise<void>} play
  */
-export async function travel(direction, play) {
+async function travel(direction, play) {
   const target = versions[direction].at(-1);
   if (!target) throw new Error(`There is nothing to ${direction}.`);
   const current = currentVersion();
@@ -56,7 +57,7 @@ export async function travel(direction, play) {
 }
 
 /** Keeps the script for a reload of this tab, and for a new tab with the same address. */
-export function store() {
+function store() {
   const stored = {
     ...currentVersion(),
     // A reload reads the file again.
@@ -68,7 +69,7 @@ export function store() {
 }
 
 /** Restores the history, and returns the stored version. Without lines, it stands for the file. */
-export function restore() {
+function restore() {
   let json = "{}";
   withStorages((storage) => (json = storage.getItem(STORAGE_KEY) ?? json));
   const [address, stored = {}] = Object.entries(JSON.parse(json))[0] ?? [];

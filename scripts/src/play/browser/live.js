@@ -1,15 +1,10 @@
 // @ts-check
 // Starts the page of `--web`, and handles its buttons and dialogs.
 
-import { messageActions, partyActions, perform, wouldCut } from "./actions.js";
-import { closeMenu } from "./controls.js";
-import { button, byId, control, html } from "./dom.js";
-import { hint } from "./hints.js";
-import { setCheckpoint, store, versions } from "./history.js";
-import { animateNextStep, enqueue } from "./playback.js";
-import { append, ask, beginCluster, openScenario, playSlowMotion, preface, readScenarios, rebuild, resume, script, session, undoOrRedo } from "./session.js";
-import { START, actionPicture, commandOf, currentPicture, endOf, hooks, linesFromFile, state } from "./state.js";
-import { say } from "./view.js";
+/* global actionPicture, animateNextStep, append, ask, beginCluster, button, byId, closeMenu, commandOf */
+/* global control, currentPicture, endOf, enqueue, hint, hooks, html, linesFromFile, messageActions */
+/* global openScenario, partyActions, perform, playSlowMotion, preface, readScenarios, rebuild, resume, say */
+/* global script, session, setCheckpoint, START, state, store, undoOrRedo, versions, wouldCut */
 
 const MAX_SERVERS = 9;
 

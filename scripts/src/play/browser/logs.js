@@ -1,15 +1,13 @@
 // @ts-check
 // Draws the table of the servers' logs.
 
-/** @import { Entry, Picture } from "./frames.js" */
-import { byId, classes, html } from "./dom.js";
-import { epochStyle } from "./ring.js";
-import { endOf } from "./state.js";
+/* global byId, classes, endOf, epochStyle, html */
+/* exported drawLogs */
 
 let drawnLogLength = 0;
 
 /** Draws the logs as the Raft paper does. @param {Picture} picture */
-export function drawLogs(picture) {
+function drawLogs(picture) {
   const servers = picture.parties.filter((party) => !party.is_client);
   const length = Math.max(0, ...servers.map((server) => server.log.length));
   // Servers that begin with a term will have logs. A panel that appeared later would move buttons.

@@ -1,11 +1,8 @@
 // @ts-check
 // Draws the messages, as dots in the ring and as a list.
 
-/** @import { Message, Picture } from "./frames.js" */
-import { button, byId, classes, html, svg } from "./dom.js";
-import { methods } from "./frames.js";
-import { PARTY_RADIUS, captionBoxes, positions } from "./ring.js";
-import { START, hooks } from "./state.js";
+/* global button, byId, captionBoxes, classes, hooks, html, methods, PARTY_RADIUS, positions, START, svg */
+/* exported contentsOf, drawDots, listMessages, sharesLink, titleOf */
 
 const DOT_RADIUS = 15;
 const METHOD_COLOURS = ["#6d28d9", "#0f766e", "#1d4ed8", "#9a4d00", "#475569"];
@@ -20,7 +17,7 @@ const FIRST_STOP = 0.15;
  * Draws the dots at the fraction `t` of the way from one picture to the next.
  * @param {Picture} before @param {Picture} after @param {number} t
  */
-export function drawDots(before, after, t) {
+function drawDots(before, after, t) {
   const starts = progressOf(before);
   const ends = progressOf(after);
   // A reply must not appear before its request has arrived.
@@ -70,7 +67,7 @@ function besideCaptions(message, progress) {
 }
 
 /** @param {Message} a @param {Message} b */
-export function sharesLink(a, b) {
+function sharesLink(a, b) {
   return a.from === b.from && a.to === b.to;
 }
 
@@ -125,12 +122,12 @@ function abbreviation({ method, is_rejection }) {
 }
 
 /** @param {Message} message */
-export function titleOf({ from, to, method, is_reply }) {
+function titleOf({ from, to, method, is_reply }) {
   return `${from} → ${to} ${method}${is_reply ? " reply" : ""}`;
 }
 
 /** @param {Message} message */
-export function contentsOf(message) {
+function contentsOf(message) {
   return message.fields.map(([name, value]) => (name ? `${name}=${value}` : value)).join(", ");
 }
 
@@ -140,7 +137,7 @@ function sortKey({ from, to, is_reply, is_blocked }) {
 }
 
 /** Lists the waiting messages, and then the latest that have ended. @param {Picture[]} pictures */
-export function listMessages(pictures) {
+function listMessages(pictures) {
   const waiting = [...(pictures.at(-1)?.waiting ?? [])];
   waiting.sort((a, b) => sortKey(a).localeCompare(sortKey(b)));
   const rows = [];

@@ -1,12 +1,9 @@
 // @ts-check
 // Animates steps, and runs the user's requests one at a time.
 
-/** @import { Picture } from "./frames.js" */
-import { byId, control } from "./dom.js";
-import { drawTimes } from "./fields.js";
-import { contentsOf, drawDots, titleOf } from "./messages.js";
-import { currentPicture, endOf, hasNextStep, hooks, isFlow, state } from "./state.js";
-import { say, selectStep, showPicture, showStep } from "./view.js";
+/* global byId, contentsOf, control, currentPicture, drawDots, drawTimes, endOf, hasNextStep, hooks, isFlow */
+/* global say, selectStep, showPicture, showStep, state, titleOf */
+/* exported animateNextStep, enqueue, isInterrupted, togglePlay */
 
 const DELIVERY_MS = 450;
 const PAUSE_BETWEEN_STEPS_MS = 900;
@@ -19,7 +16,7 @@ let unfinishedTasks = 0;
 let isPlaying = false;
 
 /** Interrupts any animation, and runs a task after the earlier ones. @param {() => unknown} task */
-export function enqueue(task) {
+function enqueue(task) {
   unfinishedTasks++;
   document.body.dataset.busy = "true";
   lastTask = lastTask.then(async () => {
@@ -34,7 +31,7 @@ export function enqueue(task) {
   });
 }
 
-export function isInterrupted() {
+function isInterrupted() {
   return unfinishedTasks > 1;
 }
 
@@ -89,14 +86,14 @@ function deliveryDuration(picture, seen) {
   return seen.size > known ? DELIVERY_MS : 0;
 }
 
-export async function animateNextStep() {
+async function animateNextStep() {
   showStep(state.stepIndex);
   if (!hasNextStep()) return;
   selectStep(state.stepIndex + 1);
   await animate(0);
 }
 
-export function togglePlay() {
+function togglePlay() {
   enqueue(isPlaying ? () => {} : play);
 }
 

@@ -1,11 +1,7 @@
 // @ts-check
 // Starts the page of `--record`. An address that ends in `#13` opens step 13.
 
-import { byId } from "./dom.js";
-import { stepsOf } from "./frames.js";
-import { enqueue } from "./playback.js";
-import { START, hooks, state } from "./state.js";
-import { showStep } from "./view.js";
+/* global byId, enqueue, hooks, showStep, START, state, stepsOf */
 
 function showLinkedStep() {
   enqueue(() => showStep((parseInt(location.hash.slice(1)) || 1) - 1));

@@ -1,11 +1,10 @@
 // @ts-check
 // Draws the servers in a ring, the clients in a row below it, and the partition.
 
-/** @import { Party, Picture } from "./frames.js" */
-import { byId, classes, svg } from "./dom.js";
-import { state } from "./state.js";
+/* global byId, classes, state, svg */
+/* exported captionBoxes, drawRing, epochStyle, PARTY_RADIUS, positions */
 
-export const PARTY_RADIUS = 40;
+const PARTY_RADIUS = 40;
 const RING_RADIUS = 220;
 const CLIENT_SPACING = 210;
 const LINE_HEIGHT = 20;
@@ -16,20 +15,20 @@ const TERM_COUNT = Number(getComputedStyle(document.body).getPropertyValue("--te
 const GROUP_COLOURS = ["#1b2433", "#6d28d9", "#a3c400"];
 
 /** The centre of each party. @type {Record<string, [x: number, y: number]>} */
-export const positions = {};
+const positions = {};
 
 /** The rectangles of the captions. @type {DOMRect[]} */
-export const captionBoxes = [];
+const captionBoxes = [];
 
 /** Returns a style that sets the colours of a term and of its text. @param {number | null} epoch */
-export function epochStyle(epoch) {
+function epochStyle(epoch) {
   if (!epoch) return "";
   const index = epoch % TERM_COUNT;
   return `--epoch:var(--term-${index});--on-epoch:var(--on-term-${index})`;
 }
 
 /** @param {Picture} picture */
-export function drawRing(picture) {
+function drawRing(picture) {
   const servers = picture.parties.filter((party) => !party.is_client);
   const clients = picture.parties.filter((party) => party.is_client);
   placeParties(servers, clients);

@@ -1,14 +1,11 @@
 // @ts-check
 // Changes the script, and has the server play it. `web.rs` defines the requests.
 
-/** @import { Run } from "./frames.js" */
-/** @import { Version } from "./history.js" */
-import { byId, html } from "./dom.js";
-import { stepsOf } from "./frames.js";
-import { recordChange, restore, travel } from "./history.js";
-import { animateNextStep, isInterrupted } from "./playback.js";
-import { START, actionPicture, commandOf, currentPicture, endOf, isFile, lineOf, state } from "./state.js";
-import { say, showPicture, showStep } from "./view.js";
+/* global actionPicture, animateNextStep, byId, commandOf, currentPicture, endOf, html, isFile */
+/* global isInterrupted, lineOf, recordChange, restore, say, showPicture, showStep, START, state, stepsOf */
+/* global travel */
+/* exported append, ask, beginCluster, endStepHere, openScenario, playSlowMotion, preface, readScenarios */
+/* exported rebuild, resume, script, session, undoOrRedo */
 
 /** @typedef {{seed: string, report: string, commands: string[][], build: string}} Details */
 /** @typedef {{name: string, lines?: string[], error?: string}} Scenario */
@@ -25,7 +22,7 @@ const PATIENCE_MS = 1500;
 /** The file of the command line, as it was at the start. */
 const FIRST_FILE = START.lines;
 
-export const session = {
+const session = {
   /** @type {Details} */
   details: { seed: "", report: "", commands: [], build: "" },
   compileErrors: "",
@@ -34,12 +31,12 @@ export const session = {
 };
 
 /** Returns a script as the server wants it. @param {string[]} lines */
-export function script(lines, file = START.lines) {
+function script(lines, file = START.lines) {
   return { lines, has_file: file.length > 0 };
 }
 
 /** Returns the server's answer, or throws an error for the user. @param {unknown} request */
-export async function ask(request) {
+async function ask(request) {
   const options = { method: "POST", body: JSON.stringify(request) };
   const response = await fetch(location.pathname, options).catch(() => null);
   if (!response) throw new Error("`lab play` does not answer. If it has ended, copy the script into a file.");
@@ -80,7 +77,7 @@ function hasFailed() {
 }
 
 /** Returns the sentence that begins each caption after a fix. */
-export function preface() {
+function preface() {
   if (session.failedStep === null || hasFailed()) return "";
   // A command that misses its goal stops the script too, perhaps before the failing line.
   const last = state.steps.length - 1;
@@ -123,7 +120,7 @@ async function continueWith(stepIndex, command) {
 }
 
 /** Shortens a paused `flow` to what is shown. Any other step runs to its end. */
-export async function endStepHere() {
+async function endStepHere() {
   const picture = actionPicture();
   if (picture !== endOf()) {
     if (picture.ms === 0) return showStep(state.stepIndex - 1);
@@ -133,7 +130,7 @@ export async function endStepHere() {
 }
 
 /** Adds a command after the current step, without showing it. @param {string} command */
-export async function append(command) {
+async function append(command) {
   state.selected = "";
   await endStepHere();
   if (endOf().stop) throw new Error("The run has stopped here. Go back, or change your code and rebuild.");
@@ -141,7 +138,7 @@ export async function append(command) {
 }
 
 /** Plays ahead, and shows the result slowly. A pause shortens the line to what was shown. */
-export async function playSlowMotion() {
+async function playSlowMotion() {
   try {
     while (!isInterrupted() && !endOf().stop) {
       await append(`flow ${FLOW_MS}ms`);
@@ -159,7 +156,7 @@ export async function playSlowMotion() {
 }
 
 /** @returns {Promise<Scenario[]>} */
-export async function readScenarios() {
+async function readScenarios() {
   return (await ask("read_scenarios")).scenarios;
 }
 
@@ -171,18 +168,18 @@ async function readFile(scenario) {
 }
 
 /** Makes a scenario the file of the page, and plays it. @param {Scenario} scenario */
-export async function openScenario({ name, lines, error }) {
+async function openScenario({ name, lines, error }) {
   if (!lines) throw new Error(error);
   await load({ lines, stepIndex: 0, scenario: name }, lines);
 }
 
 /** Begins a script without a file. @param {string} line Its command `servers`. */
-export function beginCluster(line) {
+function beginCluster(line) {
   return load({ lines: [line], stepIndex: 0, scenario: null }, []);
 }
 
 /** @param {"undo" | "redo"} direction */
-export async function undoOrRedo(direction) {
+async function undoOrRedo(direction) {
   await travel(direction, async (version) => load(version, await readFile(version.scenario)));
   showPicture();
 }
@@ -194,7 +191,7 @@ async function reload(stepIndex = state.stepIndex) {
   await load({ lines: lines.length > 0 ? lines : ["servers 3"], stepIndex, scenario: state.scenario }, file);
 }
 
-export async function rebuild() {
+async function rebuild() {
   session.compileErrors = "";
   showPicture();
   say("Building…");
@@ -204,7 +201,7 @@ export async function rebuild() {
 }
 
 /** Loads the script from before a reload, or else the file, or else a new one. */
-export async function resume() {
+async function resume() {
   // Each picture stores the script, so the stored one must be back before a request can fail.
   const { lines, stepIndex, scenario } = restore();
   if (lines || scenario !== "") START.lines = [];

@@ -1,18 +1,17 @@
 // @ts-check
 // Holds the script, its steps, and the position of the picture on the screen.
 
-/** @import { Action } from "./dom.js" */
-/** @import { Message, Party, Run, Step } from "./frames.js" */
-import { byId } from "./dom.js";
-import { BLANK } from "./frames.js";
+/* global BLANK, byId */
+/* exported actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, isFile, isFlow, lineOf */
+/* exported linesFromFile, START, state */
 
 /**
  * What `page.rs` has put into the page. `lines` are those of the file. Only a recording has a run.
  * @type {{title: string, lines: string[], latency_ms: number, instant: string, run: Run}}
  */
-export const START = JSON.parse(byId("start").textContent ?? "");
+const START = JSON.parse(byId("start").textContent ?? "");
 
-export const state = {
+const state = {
   lines: START.lines,
   /**
    * The name of the script's file in the menu. It is empty for the file of the command line, and
@@ -33,7 +32,7 @@ export const state = {
 };
 
 /** What the live page adds to a recording. */
-export const hooks = {
+const hooks = {
   /** @type {(party: Party) => Action[]} */
   partyActions: () => [],
   /** @type {(message: Message) => Action[]} */
@@ -45,45 +44,45 @@ export const hooks = {
   playAtEnd: async () => {},
 };
 
-export function currentPicture() {
+function currentPicture() {
   return state.steps[state.stepIndex]?.pictures[state.pictureIndex] ?? BLANK;
 }
 
 /** Returns the last picture of a step. */
-export function endOf(stepIndex = state.stepIndex) {
+function endOf(stepIndex = state.stepIndex) {
   return state.steps[stepIndex]?.pictures.at(-1) ?? BLANK;
 }
 
 /** Returns the number of a step's line, from 1. */
-export function lineOf(stepIndex = state.stepIndex) {
+function lineOf(stepIndex = state.stepIndex) {
   return state.steps[stepIndex]?.line ?? 0;
 }
 
-export function hasNextStep() {
+function hasNextStep() {
   return state.stepIndex + 1 < state.steps.length;
 }
 
 /** Returns a line without its comment. */
-export function commandOf(line = state.lines[lineOf() - 1] ?? "") {
+function commandOf(line = state.lines[lineOf() - 1] ?? "") {
   return line.split("#")[0].trim();
 }
 
-export function isFlow() {
+function isFlow() {
   return /^flow\s/i.test(commandOf());
 }
 
 /** Returns the picture that an action would follow. Only `flow` can end early for an action. */
-export function actionPicture() {
+function actionPicture() {
   return isFlow() ? currentPicture() : endOf();
 }
 
 /** @param {string[]} lines */
-export function isFile(lines) {
+function isFile(lines) {
   return lines.join("\n") === START.lines.join("\n");
 }
 
 /** Returns how many lines at the start of the script are those of the file. */
-export function linesFromFile() {
+function linesFromFile() {
   const first = START.lines.findIndex((line, i) => line !== state.lines[i]);
   return first < 0 ? START.lines.length : first;
 }

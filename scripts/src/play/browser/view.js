@@ -1,28 +1,26 @@
 // @ts-check
 // Shows the current picture, with the script, the caption and the output.
 
-import { byId, classes, control, html, restoreFocus } from "./dom.js";
-import { drawFields } from "./fields.js";
-import { drawLogs } from "./logs.js";
-import { drawDots, listMessages } from "./messages.js";
-import { drawRing } from "./ring.js";
-import { actionPicture, commandOf, currentPicture, endOf, hasNextStep, hooks, lineOf, linesFromFile, state } from "./state.js";
+/* global actionPicture, byId, classes, commandOf, control, currentPicture, drawDots, drawFields, drawLogs */
+/* global drawRing, endOf, hasNextStep, hooks, html, lineOf, linesFromFile, listMessages, restoreFocus */
+/* global state */
+/* exported say, selectStep, showActionPicture, showPicture, showStep */
 
 const MAX_OUTPUT_LINES = 300;
 
 /** Shows the end of a step, or of the nearest one that exists. @param {number} stepIndex */
-export function showStep(stepIndex) {
+function showStep(stepIndex) {
   selectStep(Math.max(0, Math.min(stepIndex, state.steps.length - 1)));
   showPicture((state.steps[state.stepIndex]?.pictures.length ?? 1) - 1);
 }
 
 /** Finishes an interrupted step, unless an action can follow its current picture. */
-export function showActionPicture() {
+function showActionPicture() {
   showPicture(state.steps[state.stepIndex]?.pictures.indexOf(actionPicture()));
 }
 
 /** Makes a step the current one, and leaves the old picture. @param {number} stepIndex */
-export function selectStep(stepIndex) {
+function selectStep(stepIndex) {
   state.stepIndex = stepIndex;
   control("back").disabled = stepIndex === 0;
   control("next").disabled = !hasNextStep();
@@ -31,7 +29,7 @@ export function selectStep(stepIndex) {
 }
 
 /** Shows a picture of the current step. */
-export function showPicture(pictureIndex = state.pictureIndex) {
+function showPicture(pictureIndex = state.pictureIndex) {
   state.pictureIndex = pictureIndex;
   const picture = currentPicture();
   const soFar = state.steps[state.stepIndex]?.pictures.slice(0, pictureIndex + 1) ?? [];
@@ -47,7 +45,7 @@ export function showPicture(pictureIndex = state.pictureIndex) {
 }
 
 /** Replaces the caption. @param {string} text @param {"" | "note" | "failure"} kind */
-export function say(text, kind = "note") {
+function say(text, kind = "note") {
   const caption = byId("caption");
   // A screen reader would repeat a text that is set again.
   if (caption.textContent !== text) caption.textContent = text;

@@ -1,10 +1,7 @@
-<!doctype html>
-<html lang="en">
-<meta charset="utf-8">
-<meta name="viewport" content="width=device-width">
-<meta http-equiv="Content-Security-Policy" content="default-src 'none'; connect-src 'self'; img-src data:; style-src 'unsafe-inline'; script-src 'unsafe-inline'">
-<link rel="icon" href="data:,">
-<title>Scenario</title>
+// @ts-check
+// Creates the elements of the page. They are in a script, because a local file cannot load HTML.
+
+document.body.innerHTML = `
 <header class="bar">
   <h1 id="title"></h1>
   <button id="back" title="Key: left arrow">‹ Back</button>
@@ -133,3 +130,4 @@
   <button id="replace" type="button" hidden>Replace</button>
   <button id="cancel-save" type="button">Cancel</button>
 </form></dialog>
+`;
