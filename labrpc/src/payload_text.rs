@@ -41,7 +41,7 @@ impl<'a> Shared<'a> {
         let mut out = BoundedWriter(Vec::new(), &self.max_bytes);
         let mut json = Serializer::with_formatter(&mut out, ReadableFormatter(self));
         let is_whole = value.serialize(Adapter(&mut json, self)).is_ok();
-        (String::from_utf8_lossy(&out.0).into_owned(), is_whole)
+        (String::from_utf8_lossy_owned(out.0), is_whole)
     }
 }
 

@@ -140,7 +140,7 @@ fn is_byte_string(bytes: &[u8]) -> bool {
 
 /// Returns whether a report would take a value for raw bytes: a long list of small numbers.
 fn looks_like_bytes(json: &str) -> bool {
-    let Some(list) = json.strip_prefix('[').and_then(|it| it.strip_suffix(']')) else {
+    let Some(list) = json.strip_circumfix('[', ']') else {
         return false;
     };
     list.split(',').all(|item| item.parse::<u8>().is_ok()) && list.split(',').count() >= 12

@@ -136,7 +136,7 @@ pub(crate) fn read(root: &Path) -> Result<Vec<Patch>> {
             let text = std::fs::read_to_string(&path);
             let text = text.with_context(|| error_context("read", &path))?;
             let folder = folder.file_name().unwrap_or_default().to_string_lossy();
-            let shown = || printing::escaped_name(path.strip_prefix(root).unwrap_or(&path));
+            let shown = || printing::escaped_name(path.trim_prefix(root));
             patches
                 .push(Patch::parse(&folder, &path, text).with_context(|| format!("{}", shown()))?);
         }

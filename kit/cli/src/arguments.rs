@@ -113,7 +113,7 @@ pub fn one_line(error: &clap::Error) -> String {
         ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand => ("a subcommand is missing", true),
         kind => (paragraphs[0].as_str(), kind == ErrorKind::MissingRequiredArgument),
     };
-    let first = first.strip_prefix("error: ").unwrap_or(first);
+    let first = first.trim_prefix("error: ");
     let is_help =
         |text: &&String| text.starts_with("tip: ") || (is_missing && text.starts_with("Usage: "));
     match paragraphs.iter().find(is_help) {

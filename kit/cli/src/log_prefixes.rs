@@ -58,7 +58,7 @@ fn skip_bom(line: &[u8]) -> Option<&[u8]> {
 
 /// Skips `2024-01-31T23:59:59.1234567Z `, also in brackets. GitLab adds its stream: `01O `.
 fn skip_timestamp(line: &[u8]) -> Option<&[u8]> {
-    let time = line.strip_prefix(b"[").unwrap_or(line);
+    let time = line.trim_prefix(b"[");
     let fraction = skip_pattern(time, b"####-##-##T##:##:##")?;
     let rest = skip_while(fraction, |byte| byte.is_ascii_digit() || b".,:+-Z]".contains(&byte));
     let rest = skip_space(rest)?;

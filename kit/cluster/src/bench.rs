@@ -233,7 +233,7 @@ pub(crate) fn format_stats(entries: &[CompletedOp], from: Duration, to: Duration
     latencies.sort_unstable();
     returns.sort_unstable();
     let (count, time) = (latencies.len(), (returns[returns.len() - 1] - from).as_secs_f64());
-    let Some(pause) = returns.windows(2).map(|pair| pair[1] - pair[0]).max() else {
+    let Some(pause) = returns.array_windows().map(|&[first, next]| next - first).max() else {
         return "0 operations\n".to_owned();
     };
     let percentile = |percent: usize| latencies[(count * percent).div_ceil(100) - 1];

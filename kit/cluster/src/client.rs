@@ -312,7 +312,7 @@ impl NodeTransport {
         let (link, call) = (Arc::clone(link), call(Bytes::new()));
         let (done, answer) = channel::bounded(1);
         thread::go("long request", move || _ = done.send(link.call_chunked(call, bytes, timeout)));
-        answer.recv_timeout(cap(Duration::from_secs(3600))).ok()?
+        answer.recv_timeout(cap(Duration::from_hours(1))).ok()?
     }
 }
 

@@ -33,7 +33,7 @@ impl Host {
     pub(crate) fn parse(text: &str) -> Result<Self, &'static str> {
         let error = "expected a host and a port, such as 127.0.0.1:7000";
         let text = text.trim();
-        let text = text.strip_prefix("tcp:").unwrap_or(text);
+        let text = text.trim_prefix("tcp:");
         let (name, port) = text.rsplit_once(':').ok_or(error)?;
         let is_name = name.chars().all(|it| it.is_alphanumeric() || "-._:%".contains(it));
         if !port.parse::<u16>().is_ok_and(|port| port != 0) {

@@ -128,7 +128,7 @@ impl Layout {
 
     /// Looks up a replica group by name or number. Does not match the controller.
     pub(crate) fn find_group(&self, word: &str) -> Result<usize> {
-        let number = word.strip_prefix('g').unwrap_or(word).parse().ok();
+        let number = word.trim_prefix('g').parse().ok();
         number.filter(|group| (1..self.groups().end).contains(group)).with_context(|| {
             format!("there is no group {word}: the groups are g1 to g{}", self.groups().end - 1)
         })

@@ -31,7 +31,7 @@ const DEFAULT_MAX_RAFT_STATE: u32 = 1_000_000;
 const MAX_CHUNKED_REPLIES: usize = 4;
 
 /// How long a node waits to resolve its own host name.
-const SELF_LOOKUP_TIMEOUT: Duration = Duration::from_secs(60);
+const SELF_LOOKUP_TIMEOUT: Duration = Duration::from_mins(1);
 
 struct Node {
     number: usize,
@@ -126,7 +126,7 @@ pub(crate) fn fatal_with_code(status: i32, reason: &str) -> ! {
 
 pub(crate) fn wait_forever() -> ! {
     loop {
-        thread::sleep(Duration::from_secs(3600));
+        thread::sleep(Duration::from_hours(1));
     }
 }
 

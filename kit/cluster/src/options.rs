@@ -207,7 +207,7 @@ pub(crate) struct BenchOptions {
 }
 
 fn parse_seconds(text: &str) -> Result<Duration, String> {
-    let seconds = text.strip_suffix('s').unwrap_or(text).parse::<f64>().ok();
+    let seconds = text.trim_suffix('s').parse::<f64>().ok();
     let seconds = seconds.filter(|seconds| (0.0..=1e6).contains(seconds));
     seconds.map(Duration::from_secs_f64).ok_or("expected seconds, such as 10 or 0.5".to_owned())
 }

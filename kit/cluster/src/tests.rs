@@ -1,5 +1,6 @@
 //! In-process tests of this crate. `course/stores` tests the binaries.
 
+use std::assert_matches;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -135,7 +136,7 @@ fn echo_node(folder: &TempDir) -> (Serving, Layout, Arc<Identity>) {
 /// Calls a node directly, bypassing the client-side checks.
 fn raw_call(layout: &Layout, from: Sender, argument: Body) -> Answer {
     let call = Call { from, method: "Echo.Echo".to_owned(), argument };
-    NodeLink::to_node(layout, 0).rpc(Duration::from_secs(60), |node| node.call(&call)).unwrap()
+    NodeLink::to_node(layout, 0).rpc(Duration::from_mins(1), |node| node.call(&call)).unwrap()
 }
 
 #[test]
@@ -163,9 +164,9 @@ fn a_node_answers_only_its_own_cluster() {
     let own = identity.credentials();
     let foreign = Credentials { node: 0, start: own.start ^ 2, roster: own.roster ^ 2 };
     let answer = raw_call(&layout, Sender::Node(foreign), Body::Whole(Bytes::new()));
-    assert!(matches!(answer, Answer::RosterMismatch), "{answer:?}");
+    assert_matches!(answer, Answer::RosterMismatch);
     let answer = raw_call(&layout, Sender::Clerk(Some(foreign)), Body::Whole(Bytes::new()));
-    assert!(matches!(answer, Answer::Lost), "{answer:?}");
+    assert_matches!(answer, Answer::Lost);
 }
 
 #[test]
@@ -176,7 +177,7 @@ fn an_unresolved_peer_is_down_and_may_return_at_a_new_address() {
     let mut layout = Layout::from_peers(&UNSHARDED_LAB, &options).unwrap();
     layout.token = Some("secret".to_owned());
     let link = NodeLink::to_node(&layout, 0);
-    let limit = Duration::from_secs(60);
+    let limit = Duration::from_mins(1);
     let error = link.rpc(limit, |node| node.identity(&())).unwrap_err();
     assert_eq!(error, "cannot find the address of tcp:gamma:7000");
     let folders = [(); 3].map(|()| tempfile::tempdir().unwrap());

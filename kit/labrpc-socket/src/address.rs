@@ -79,7 +79,7 @@ impl FromStr for Address {
             let mut found = host_and_port.to_socket_addrs().map_err(|_| error())?;
             return found.next().map(Address::Tcp).ok_or_else(error);
         }
-        let path = text.strip_prefix("unix:").unwrap_or(text);
+        let path = text.trim_prefix("unix:");
         if path.is_empty() { Err(error()) } else { Ok(Address::Unix(path.into())) }
     }
 }

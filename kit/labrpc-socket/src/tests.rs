@@ -3,6 +3,7 @@
 //! These tests always run in real time and ignore `LAB_CLOCK`. They wait only
 //! for events, and for short limits that the tests set themselves.
 
+use std::assert_matches;
 use std::fs;
 use std::io::{Read, Write};
 use std::net::Shutdown;
@@ -271,7 +272,7 @@ fn a_unix_socket_is_private_and_removed_with_its_server() {
         "nothing else is left"
     );
     let error = Listener::bind(&address, Options::default()).expect_err("the address is in use");
-    assert!(matches!(error, BindError::InUse(_)), "{error}");
+    assert_matches!(error, BindError::InUse(_));
     drop(serving);
     assert!(!path.exists());
 
@@ -299,7 +300,7 @@ fn other_machines_need_the_token_and_a_wrong_one_is_refused() {
     let everywhere: Address = "tcp:0.0.0.0:0".parse().expect("the address is valid");
     let error =
         Listener::bind(&everywhere, Options::default()).expect_err("other machines can connect");
-    assert!(matches!(error, BindError::NoToken(_)), "{error}");
+    assert_matches!(error, BindError::NoToken(_));
 
     let with = |token: &str| Options { token: Some(token.into()), ..Options::default() };
     let listener = Listener::bind(&everywhere, with("sesame")).expect("the system has a free port");

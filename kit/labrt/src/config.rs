@@ -63,7 +63,7 @@ impl Default for Config {
             clock: Clock::Virtual,
             seed: 0,
             engine: Engine::Coro,
-            limit: Duration::from_secs(600),
+            limit: Duration::from_mins(10),
             preempt: 4,
             watchdog: Duration::from_secs(10),
             memory: 2_000_000_000,

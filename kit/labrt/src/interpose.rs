@@ -17,6 +17,7 @@ mod glibc;
 
 use std::cell::Cell;
 use std::hash::RandomState;
+use std::mem::DropGuard;
 use std::time::Duration;
 
 use crate::sim::{self, Sim};
@@ -34,15 +35,7 @@ thread_local! {
 /// and random bytes even with the feature `hooks`. Use this for a real deadline or a temporary
 /// name. No other simulated thread runs meanwhile, so `work` must not use the run's locks or channels.
 pub fn outside<R>(work: impl FnOnce() -> R) -> R {
-    struct RestoreSim(*const Sim);
-
-    impl Drop for RestoreSim {
-        fn drop(&mut self) {
-            replace_sim(self.0);
-        }
-    }
-
-    let _restore = RestoreSim(replace_sim(std::ptr::null()));
+    let _restore = DropGuard::new(replace_sim(std::ptr::null()), |sim| _ = replace_sim(sim));
     work()
 }
 

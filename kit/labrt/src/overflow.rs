@@ -16,7 +16,7 @@ use report::LineBuffer;
 
 /// How long the watchdog may take to report an overflow. Without a limit, the process would hang if
 /// the overflowed thread holds a lock that the watchdog needs.
-const REPORT_TIMEOUT: Duration = Duration::from_secs(60);
+const REPORT_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// Installs the handler, once per process.
 pub(crate) fn install() {

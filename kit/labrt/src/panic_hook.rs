@@ -99,8 +99,7 @@ fn record_panic(info: &PanicHookInfo<'_>, cause: Cause) -> bool {
     let is_todo = todo_text(&message).is_some();
     let location: Option<String> =
         info.location().map(|location| printing::with_slashes(&location.to_string()).into());
-    let callers =
-        location.as_deref().filter(|_| !is_todo).map_or_else(Vec::new, backtrace::callers);
+    let callers = location.as_deref().filter(|_| !is_todo).map_or_default(backtrace::callers);
     let wants_backtrace = std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0");
     // The backtrace of a check has only the frames of the test and the runtime.
     let is_check = matches!(cause, Cause::Own(_));

@@ -139,7 +139,7 @@ fn probe_stack() {
 
 /// Returns the cell that receives a warning about the run's first log statement with side effects.
 pub fn first_change() -> Arc<OnceLock<String>> {
-    sim::current().map(Sim::side_effect_warning).unwrap_or_default()
+    sim::current().map_or_default(Sim::side_effect_warning)
 }
 
 static PRINTS_REPLAYED_LOGS: AtomicBool = AtomicBool::new(false);

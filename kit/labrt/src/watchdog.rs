@@ -247,7 +247,7 @@ fn report_stuck(heartbeat: &Heartbeat, kind: StuckKind) {
     let frames = backtrace::filter_frames(&frames);
     let remedy = suggest_fix(library.as_deref(), &frames);
     let message = format!("stuck: the thread {}", kind.describe(*stuck_after, &remedy));
-    let call = library.map(|name| format!(", in a call of the crate {name}")).unwrap_or_default();
+    let call = library.map_or_default(|name| format!(", in a call of the crate {name}"));
     if on_stuck.is_none() && !heartbeat.replay {
         let command = format!("cargo test {test_name} -- --exact --nocapture");
         let replay = Shell::HERE.line(replay_vars.split(' '), &command);

@@ -209,6 +209,6 @@ fn parse(text: &str) -> TokenStream {
 }
 
 fn relative_path(file: &Path, workspace: &Path) -> String {
-    let name = file.strip_prefix(workspace).unwrap_or(file).to_string_lossy();
+    let name = file.trim_prefix(workspace).to_string_lossy();
     printing::with_slashes(&name).into_owned()
 }

@@ -22,7 +22,7 @@ fn manifest(folder: &Path) -> &'static DeValue<'static> {
         return manifest;
     }
     let text = &*text.leak();
-    let table = DeTable::parse(text).map(toml::Spanned::into_inner).unwrap_or_default();
+    let table = DeTable::parse(text).map_or_default(toml::Spanned::into_inner);
     parsed.entry(text).or_insert(Box::leak(Box::new(DeValue::Table(table))))
 }
 

@@ -150,8 +150,8 @@ fn declares_module(statement: &[TokenTree], file: &str) -> bool {
 
 /// Returns the outer attributes of a statement, without `#` and spaces.
 fn attributes(statement: &[TokenTree]) -> impl Iterator<Item = String> {
-    let pairs = statement.windows(2).filter(|pair| is_punct(&pair[0], '#'));
-    pairs.map(|pair| pair[1].to_string().replace(' ', ""))
+    let pairs = statement.array_windows().filter(|[sign, _]| is_punct(sign, '#'));
+    pairs.map(|[_, attribute]| attribute.to_string().replace(' ', ""))
 }
 
 /// Calls `visit` with the tokens up to each `;` or block, at any depth. Skips unit tests, and

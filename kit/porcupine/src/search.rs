@@ -88,8 +88,7 @@ impl<'a, M: Model> Search<'a, M> {
     /// current one, as positions in the history. The longest comes first, and
     /// there are no duplicates. Empty unless the search is verbose.
     pub(crate) fn partial_linearizations(mut self) -> Vec<Vec<usize>> {
-        let distinct =
-            self.longest.take().map(LongestTracker::into_linearizations).unwrap_or_default();
+        let distinct = self.longest.take().map_or_default(LongestTracker::into_linearizations);
         let position = |&number: &u32| self.entries.history_index(number as usize);
         distinct.iter().map(|numbers| numbers.iter().map(position).collect()).collect()
     }

@@ -10,8 +10,7 @@ pub fn truncated(text: String, max_bytes: usize) -> String {
     if text.len() <= max_bytes {
         return text;
     }
-    let end = (0..=max_bytes).rfind(|&end| text.is_char_boundary(end)).unwrap_or(0);
-    format!("{}... ({} bytes)", &text[..end], text.len())
+    format!("{}... ({} bytes)", &text[..text.floor_char_boundary(max_bytes)], text.len())
 }
 
 /// Splits a text into a first line of at most `width` characters, and the rest.

@@ -86,6 +86,8 @@ fn controls_terminal(character: char) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn escape_after_prompt(text: &[u8]) -> String {
@@ -110,14 +112,14 @@ mod tests {
     #[test]
     fn line_ends_and_tabs_of_a_line_are_escaped() {
         assert_eq!(escaped("plain"), "plain");
-        assert!(matches!(escaped("plain"), Cow::Borrowed(_)));
+        assert_matches!(escaped("plain"), Cow::Borrowed(_));
         assert_eq!(escaped("a\tb\nc\u{85}\u{2028}"), "a\\x09b\\x0ac\\u{85}\u{2028}");
         assert_eq!(escaped_name(OsStr::new("größe 1")), "größe 1");
     }
 
     #[test]
     fn line_ends_and_tabs_of_lines_are_kept() {
-        assert!(matches!(escaped_lines("a\n\tb\n"), Cow::Borrowed(_)));
+        assert_matches!(escaped_lines("a\n\tb\n"), Cow::Borrowed(_));
         assert_eq!(escaped_lines("a\x1b[2J\n\tb\r\n"), "a\\x1b[2J\n\tb\\x0d\n");
         assert_eq!(escaped_lines("日本\n"), "日本\n");
     }

@@ -179,7 +179,7 @@ pub fn instants(description: &str) -> Vec<(String, i64)> {
     let mut all = Vec::new();
     let mut stack = Vec::from_iter(fields_with_times(description).into_iter().map(|it| (it, 0)));
     while let Some(((path, text), depth)) = stack.pop() {
-        if let Some(nanos) = text.strip_prefix(START).and_then(|rest| rest.strip_suffix(" }")) {
+        if let Some(nanos) = text.strip_circumfix(START, " }") {
             all.extend(nanos.parse().ok().map(|nanos| (path, nanos)));
         } else if depth < MAX_DEPTH && text.contains(START) {
             for (step, child) in children(text) {

@@ -227,7 +227,7 @@ pub fn message_among(json: &str, ids: &mut Ids) -> String {
     if matches!(json, r#"{"Ok":null  }"# | r#"{"Ok":null}"#) {
         return "Ok".to_owned();
     }
-    let json = json.strip_prefix('{').map_or(json, |j| j.strip_suffix('}').unwrap_or(j));
+    let json = json.strip_prefix('{').map_or(json, |j| j.trim_suffix('}'));
     plain_among("", &value(json), ids)
 }
 
@@ -282,7 +282,7 @@ pub fn fields(message: &str) -> Vec<(String, &str)> {
     let mut all = Vec::new();
     let mut stack = vec![(String::new(), message)];
     while let Some((path, text)) = stack.pop() {
-        let inner = text.strip_prefix('{').and_then(|text| text.strip_suffix('}'));
+        let inner = text.strip_circumfix('{', '}');
         let inner = if path.is_empty() { Some(text) } else { inner };
         match inner.and_then(split_named_items) {
             Some(pairs) if all.len() + stack.len() + pairs.len() <= MAX_FIELDS => {
@@ -302,7 +302,7 @@ fn split_named_items(text: &str) -> Option<Vec<(&str, &str)>> {
     let mut pairs = Vec::new();
     for item in split(text) {
         let (name, value) = item.trim().split_once('=')?;
-        let name = name.strip_prefix('"').and_then(|it| it.strip_suffix('"')).unwrap_or(name);
+        let name = name.strip_circumfix('"', '"').unwrap_or(name);
         if !name.starts_with(char::is_alphabetic) || !name.chars().all(is_identifier_char) {
             return None;
         }

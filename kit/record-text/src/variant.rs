@@ -61,7 +61,7 @@ fn value_of(field: &str) -> &str {
 
 /// Strips the outer brackets. The closing one is missing if the JSON is truncated.
 fn unbracket(value: &str, open: char, close: char) -> Option<&str> {
-    value.strip_prefix(open).map(|rest| rest.strip_suffix(close).unwrap_or(rest))
+    value.strip_prefix(open).map(|rest| rest.trim_suffix(close))
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ pub mod built;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::fs;
-use std::hash::{DefaultHasher, Hash, Hasher};
+use std::hash::{DefaultHasher, Hasher};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -38,7 +38,7 @@ impl Present {
 
     /// Returns the code of the labs in these folders.
     pub fn code(&self, labs: &[PathBuf]) -> Code {
-        let labs = labs.iter().map(|lab| lab.strip_prefix(&self.root).unwrap_or(lab));
+        let labs = labs.iter().map(|lab| lab.trim_prefix(&self.root));
         Code(labs.map(|lab| (lab.to_owned(), self.lab_hash(lab).hash)).collect())
     }
 
@@ -79,7 +79,7 @@ impl LabHash {
         let mut last_modified = None;
         for (file, contents) in with_scenarios(folder, sources) {
             // The path of a file outside the lab would change if the workspace moves.
-            let name = file.strip_prefix(folder).map(Path::to_string_lossy).unwrap_or_default();
+            let name = file.strip_prefix(folder).map_or_default(Path::to_string_lossy);
             hash.write(
                 format!("{} {}\n", printing::with_slashes(&name), contents.len()).as_bytes(),
             );

@@ -53,6 +53,6 @@ pub fn tag(path: &str) -> Option<&str> {
 /// `For2023TestFollowerFailure2B`.
 pub fn normalize(name: &str) -> String {
     let name = name.replace('_', "").to_ascii_lowercase();
-    let name = name.strip_prefix("for2023").unwrap_or(&name);
-    name.strip_prefix("test").unwrap_or(name).to_owned()
+    let name = name.trim_prefix("for2023");
+    name.trim_prefix("test").to_owned()
 }

@@ -77,7 +77,7 @@ impl Replay {
         let mut variables = vec![format!("LAB_RUNS={runs}")];
         variables.extend(self.variables_except(&["LAB_SEED", "LAB_EDITS", "VERBOSE"]));
         let command = self.command();
-        let command = command.strip_suffix(" --nocapture").unwrap_or(&command);
+        let command = command.trim_suffix(" --nocapture");
         Shell::HERE.line(variables.iter().map(String::as_str), command)
     }
 
@@ -124,7 +124,7 @@ impl Replay {
             None => (self.cargo_test(), " --"),
         };
         let Some(test) = &self.test else { return start };
-        let ignored = self.ignored.map(|flag| format!(" {flag}")).unwrap_or_default();
+        let ignored = self.ignored.map_or_default(|flag| format!(" {flag}"));
         let is_uncaptured = self.ends_process || self.variable("VERBOSE").is_some();
         let capture = if is_uncaptured { " --nocapture" } else { "" };
         if !self.is_short {

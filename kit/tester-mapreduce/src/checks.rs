@@ -19,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const PROCESS_TIMEOUT: Duration = Duration::from_secs(45);
 
 /// The time limit of a job, from rule 12 of the handbook.
-pub const WITH_FAULTS: Duration = Duration::from_secs(180);
+pub const WITH_FAULTS: Duration = Duration::from_mins(3);
 
 /// When the time limit of a job begins, for reports.
 pub(crate) const JOB_START: &str = "the start of the job";

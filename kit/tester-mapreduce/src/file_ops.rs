@@ -101,8 +101,8 @@ impl Machine {
 impl Program {
     /// Returns the short name of a file, if it belongs to the job or is a temporary one.
     fn job_relative_name(&self, path: &Path) -> Option<String> {
-        let inside = path.strip_prefix(&self.machine.folder).unwrap_or(path);
-        let name = inside.strip_prefix(".").unwrap_or(inside);
+        let inside = path.trim_prefix(&self.machine.folder);
+        let name = inside.trim_prefix(".");
         let is_ours = name.is_relative() || path.starts_with(std::env::temp_dir());
         is_ours.then(|| name.display().to_string())
     }

@@ -207,7 +207,7 @@ impl Step {
 
     /// Returns the call site in parentheses, to follow the name of the actor.
     pub(crate) fn in_line(&self) -> String {
-        self.line().map(|line| format!(" ({line})")).unwrap_or_default()
+        self.line().map_or_default(|line| format!(" ({line})"))
     }
 
     /// Returns the name of the file that the step creates, or the target of its rename.

@@ -169,7 +169,7 @@ impl Program {
 
     /// Returns the process's threads that are blocked in the code under test.
     pub fn threads(&self) -> Vec<labrt::Waiter> {
-        let mut threads = self.process.get().map(|process| process.threads()).unwrap_or_default();
+        let mut threads = self.process.get().map_or_default(|process| process.threads());
         threads.retain(|thread| is_under_test(&thread.place));
         threads
     }

@@ -9,7 +9,7 @@ use crate::Context;
 /// Afterwards the test has at least the usual two minutes again.
 pub fn wait_out_outage(context: &Context) {
     let outage = Duration::from_secs(if labrt::clock() == Clock::Virtual { 65 } else { 10 });
-    let needed = context.elapsed() + outage + Duration::from_secs(120);
+    let needed = context.elapsed() + outage + Duration::from_mins(2);
     context.set_limit(context.progress().limit().max(needed));
     context.step("outage", format!("lets {outage:?} pass"), || labrt::thread::sleep(outage));
 }

@@ -270,7 +270,7 @@ fn under_test(site: &str) -> String {
 }
 
 fn lines_of(file: impl BufRead) -> impl Iterator<Item = io::Result<String>> {
-    file.split(b'\n').map(|line| Ok(String::from_utf8_lossy(&line?).into_owned()))
+    file.split(b'\n').map(|line| Ok(String::from_utf8_lossy_owned(line?)))
 }
 
 fn read_error(folder: &Path, name: &str, error: &io::Error) -> io::Error {

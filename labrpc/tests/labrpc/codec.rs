@@ -1,5 +1,6 @@
 //! The codec: its format, and its behaviour on bad input.
 
+use std::assert_matches;
 use std::collections::BTreeMap;
 use std::fmt::Debug;
 
@@ -70,7 +71,7 @@ fn truncated_bytes_are_rejected() {
     let bytes = encode(&sample());
     for length in 0..bytes.len() {
         let error = decode_like(&sample(), &bytes[..length]).expect_err("the value is incomplete");
-        assert!(matches!(error, DecodeError::Truncated { .. }), "{length}: {error}");
+        assert_matches!(error, DecodeError::Truncated { .. }, "{length}: {error}");
     }
     let empty = decode::<u64>(&[]).expect_err("there are no bytes");
     assert_eq!(empty, DecodeError::Truncated { wanted: "u64", length: 0 });
@@ -79,10 +80,10 @@ fn truncated_bytes_are_rejected() {
 
 #[test]
 fn invalid_values_are_rejected() {
-    assert!(matches!(decode::<bool>(&[2]), Err(DecodeError::Invalid { wanted: "bool", .. })));
-    assert!(matches!(decode::<Op>(&[9, 0, 0, 0]), Err(DecodeError::Invalid { .. })));
+    assert_matches!(decode::<bool>(&[2]), Err(DecodeError::Invalid { wanted: "bool", .. }));
+    assert_matches!(decode::<Op>(&[9, 0, 0, 0]), Err(DecodeError::Invalid { .. }));
     let not_text = encode(&[0xffu8, 0xfe].as_slice());
-    assert!(matches!(decode::<String>(&not_text), Err(DecodeError::Invalid { .. })));
+    assert_matches!(decode::<String>(&not_text), Err(DecodeError::Invalid { .. }));
 }
 
 /// A length prefix that exceeds the length of the input must not make the

@@ -146,7 +146,7 @@ impl Bundle {
     pub(crate) fn server_names(&self) -> io::Result<Vec<(usize, String)>> {
         let path = self.folder.join(SERVERS);
         let text = match std::fs::read(&path) {
-            Ok(text) => String::from_utf8_lossy(&text).into_owned(),
+            Ok(text) => String::from_utf8_lossy_owned(text),
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             Err(error) => return Err(read_error(&path, &error)),
         };
@@ -189,7 +189,7 @@ impl Bundle {
     pub(crate) fn header(&self) -> Vec<String> {
         let Facts { test, seed, clock, place, thread, time_s, replay, warning, .. } =
             &self.metadata;
-        let seed = seed.as_ref().map_or(String::new(), |seed| format!(", seed {seed}"));
+        let seed = seed.as_ref().map_or_default(|seed| format!(", seed {seed}"));
         let mut failed = format!("{test}{seed} ({clock} clock)");
         if let Some(time) = time_s {
             failed.push_str(&format!(": failed at {time:.4} s"));
@@ -226,6 +226,8 @@ fn invalid_data(text: &str) -> io::Error {
 
 #[cfg(test)]
 mod tests {
+    use std::assert_matches;
+
     use super::*;
 
     fn write_bundle(json: &str) -> (tempfile::TempDir, PathBuf) {
@@ -270,7 +272,7 @@ mod tests {
         let (temp, _) = write_bundle(BUNDLE_JSON);
         std::fs::write(temp.path().join(LATEST), "x_2A-0x2a").expect("there is room");
         for path in [temp.path(), &temp.path().join(LATEST)] {
-            assert!(matches!(find(path), Ok(LogSource::Bundle(_))), "{path:?}");
+            assert_matches!(find(path), Ok(LogSource::Bundle(_)), "{path:?}");
         }
     }
 
@@ -282,9 +284,9 @@ mod tests {
         std::os::unix::fs::symlink("x_2A-0x2a", temp.path().join(LATEST))
             .expect("the link can be created");
         for path in [temp.path(), &temp.path().join(LATEST), &folder] {
-            assert!(matches!(find(path), Ok(LogSource::Bundle(_))), "{path:?}");
+            assert_matches!(find(path), Ok(LogSource::Bundle(_)), "{path:?}");
         }
-        assert!(matches!(find(&folder.join("bundle.json")), Ok(LogSource::Log(_))));
+        assert_matches!(find(&folder.join("bundle.json")), Ok(LogSource::Log(_)));
     }
 
     #[cfg(unix)]

@@ -39,8 +39,8 @@ impl Line<'_> {
 
 /// Strips a trailing `\n` or `\r\n`.
 pub(crate) fn strip_line_end(text: &[u8]) -> &[u8] {
-    let text = text.strip_suffix(b"\n").unwrap_or(text);
-    text.strip_suffix(b"\r").unwrap_or(text)
+    let text = text.trim_suffix(b"\n");
+    text.trim_suffix(b"\r")
 }
 
 impl DebugLine<'_> {
@@ -61,7 +61,7 @@ impl DebugLine<'_> {
         let rest = content[count..].strip_prefix(b" ")?.trim_ascii_start();
         let (word, message) = rest.split_at(rest.iter().position(u8::is_ascii_whitespace)?);
         // Some loggers write `[VOTE]` or `VOTE:`, or fill short topics with spaces.
-        let name = word.strip_prefix(b"[").and_then(|word| word.strip_suffix(b"]"));
+        let name = word.strip_circumfix(b"[", b"]");
         let topic = Topic::from_name(name.or(word.strip_suffix(b":")).unwrap_or(word))?;
         let (peer, message) = match leading_peer(message.trim_ascii_start()) {
             None => (None, &message[1..]),
@@ -91,7 +91,7 @@ pub(crate) fn leading_peer(message: &[u8]) -> Option<usize> {
 
 /// Returns whether this is a line like `seed 0x2a (virtual clock)`.
 fn is_seed_line(content: &[u8]) -> bool {
-    let seed = content.strip_prefix(b"seed 0x").and_then(|rest| rest.strip_suffix(b" clock)"));
+    let seed = content.strip_circumfix(b"seed 0x", b" clock)");
     let Some(seed) = seed else { return false };
     let digits = seed.strip_suffix(b" (virtual").or_else(|| seed.strip_suffix(b" (real"));
     digits.is_some_and(|digits| !digits.is_empty() && digits.iter().all(u8::is_ascii_hexdigit))

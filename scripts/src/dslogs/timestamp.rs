@@ -29,7 +29,7 @@ impl Timestamp {
         if text.len() >= 6 && text.bytes().all(|byte| byte.is_ascii_digit()) {
             return text.parse().map(Timestamp).map_err(|_| FORMAT_ERROR.to_owned());
         }
-        let seconds = text.strip_suffix('s').unwrap_or(text);
+        let seconds = text.trim_suffix('s');
         let is_number = seconds.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         match seconds.parse::<f64>() {
             Ok(seconds) if is_number => Ok(Timestamp((seconds * 10_000.0).round() as u64)),

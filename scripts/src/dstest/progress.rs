@@ -158,7 +158,7 @@ impl Bars {
 
     /// Returns the text to the right of the total bar.
     fn summary(&self, left: Option<Duration>, failed: u64) -> String {
-        let left = left.map_or(String::new(), |time| format!(", {:#} left", HumanDuration(time)));
+        let left = left.map_or_default(|time| format!(", {:#} left", HumanDuration(time)));
         if failed == 0 { left } else { format!("{left} {}", self.format_failures(failed)) }
     }
 
@@ -242,7 +242,7 @@ mod tests {
         let mut left = RemainingWork { runs: 4500, time: None };
         lines.advance(1500, 2, left);
         assert_eq!(lines.format_line(left), "1,500/6,000 runs, 2 failed");
-        left.time = Some(Duration::from_secs(60));
+        left.time = Some(Duration::from_mins(1));
         assert_eq!(lines.format_line(left), "1,500/6,000 runs, 2 failed, 60 seconds left");
         let bars = Bars::new(&["a"], Colours::disabled());
         bars.add_runs(0, 2);

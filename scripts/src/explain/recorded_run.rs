@@ -91,7 +91,7 @@ impl<'a> RecordedRun<'a> {
         files::write(Some(&self.bundle.join(STORY)), || self.summary.file())?;
         let mut page = Vec::new();
         timeline::Page::read(&self.bundle)?.write(&mut page)?;
-        files::write(Some(&self.bundle.join(PAGE)), || String::from_utf8_lossy(&page).into_owned())
+        files::write(Some(&self.bundle.join(PAGE)), || String::from_utf8_lossy_owned(page))
     }
 
     pub(super) fn describe_size(run: &FailedRun<'_>) -> String {

@@ -13,7 +13,7 @@ use toolbox::runner::{Clock, Failure, Run, RunMode, Runner, Seeds, logs};
 use super::run_spec::RunSpec;
 
 /// The timeout of a trial until the typical duration of a run is known.
-const INITIAL_TIMEOUT: Duration = Duration::from_secs(180);
+const INITIAL_TIMEOUT: Duration = Duration::from_mins(3);
 
 /// A virtual time limit that no test reaches.
 pub(super) const NO_TIME_LIMIT: Duration = Duration::from_secs(1_000_000);

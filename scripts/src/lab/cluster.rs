@@ -55,11 +55,10 @@ pub(super) fn run(Options { lab, mut release, mut rest }: Options) -> Result<()>
 
 /// Replaces this process with `command`. On Ctrl-C, a parent would exit before its child.
 pub(super) fn exec(command: &mut Command) -> Result<()> {
-    #[cfg(unix)]
-    let status: std::io::Result<std::process::ExitStatus> =
-        Err(std::os::unix::process::CommandExt::exec(command));
-    #[cfg(not(unix))]
-    let status = command.status();
+    let status: std::io::Result<std::process::ExitStatus> = cfg_select! {
+        unix => Err(std::os::unix::process::CommandExt::exec(command)),
+        _ => command.status(),
+    };
     let binary = Path::new(command.get_program()).display();
     let status = status.with_context(|| format!("cannot start {binary}"))?;
     std::process::exit(status.code().unwrap_or(super::EXIT_ERROR.into()))

@@ -26,7 +26,7 @@ use super::progress::{Progress, Step, UnprovenFix};
 use super::torture::{Suite, SuiteKind};
 
 /// The time limit of a test. The tester itself ends most tests that hang much sooner.
-const TIMEOUT: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_mins(3);
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -118,7 +118,7 @@ fn watch(root: &Path, folders: &BuildDirs, packages: &[String], signals: &StopFl
         thread::sleep(POLL_INTERVAL);
         let now = scan();
         if let Some((file, _)) = now.symmetric_difference(&files).next() {
-            let file = file.strip_prefix(root).unwrap_or(file);
+            let file = file.trim_prefix(root);
             printing::to_stderr(format!("\n===== {} has changed\n", escaped_name(file)));
             saved = packages.iter().find(|it| file.starts_with(it)).map(String::as_str);
         }

@@ -59,7 +59,7 @@ pub(super) struct SkipList {
 impl SkipList {
     pub(super) fn read(root: &Path, target: &Path) -> Self {
         let file = target.join(SKIP_LIST_FILE);
-        let text = String::from_utf8_lossy(&fs::read(&file).unwrap_or_default()).into_owned();
+        let text = String::from_utf8_lossy_owned(fs::read(&file).unwrap_or_default());
         SkipList { file, workspace: escaped_name(root).into_owned(), text }
     }
 

@@ -41,11 +41,11 @@ pub(super) fn locate(lab: &str, file: &Path) -> Result<PathBuf> {
     let (_, labs, _) = find_lab(lab)?;
     let all = scenarios(&labs[0].folder);
     let wanted = file.to_string_lossy();
-    let wanted = wanted.strip_suffix(&format!(".{EXTENSION}")).unwrap_or(&wanted);
+    let wanted = wanted.trim_suffix(&format!(".{EXTENSION}"));
     for (name, path) in &all {
         if name == wanted || name.strip_prefix("mine/") == Some(wanted) {
             let here = std::env::current_dir().unwrap_or_default();
-            return Ok(path.strip_prefix(here).unwrap_or(path).to_owned());
+            return Ok(path.trim_prefix(here).to_owned());
         }
     }
     // Reading reports a missing path.

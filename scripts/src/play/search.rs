@@ -285,5 +285,5 @@ fn default_save_path(package: &str) -> Result<PathBuf> {
     let folder = cargo::build_dirs(&root::find()?.folder)?.target_directory;
     let path = folder.join(format!("found-in-{package}.{}", record::scenario::EXTENSION));
     let here = std::env::current_dir().unwrap_or_default();
-    Ok(path.strip_prefix(here).unwrap_or(&path).to_owned())
+    Ok(path.trim_prefix(here).to_owned())
 }

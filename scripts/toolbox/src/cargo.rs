@@ -84,7 +84,7 @@ pub fn output(command: &mut Command, quiet: bool) -> Result<String> {
         let failed = || format!("`{program} {}` failed: {}", arguments.join(" "), done.status);
         bail!(first.map_or_else(failed, str::to_owned));
     }
-    Ok(String::from_utf8_lossy(&done.stdout).into_owned())
+    Ok(String::from_utf8_lossy_owned(done.stdout))
 }
 
 /// Parses JSON that Cargo has printed.

@@ -51,11 +51,7 @@ pub(crate) fn output(git: &mut Command, input: &str) -> Result<Vec<u8>, String> 
     if status.success() {
         return Ok(stdout);
     }
-    Err(if stderr.is_empty() {
-        "no message".into()
-    } else {
-        String::from_utf8_lossy(&stderr).into()
-    })
+    Err(if stderr.is_empty() { "no message".into() } else { String::from_utf8_lossy_owned(stderr) })
 }
 
 /// Creates a repository, and commits all files of the folder with this message.

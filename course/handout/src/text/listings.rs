@@ -50,7 +50,7 @@ pub(crate) fn add_first_test_command(handout: &Handout, items: &mut [Item]) {
     let first = first.or(handout.parts().next()).expect("a handout has a lab");
     let chapter =
         items.iter().find(|item| item.path == Path::new(&chapter_path(handout.edition, first)));
-    let text = chapter.map(|item| String::from_utf8_lossy(&item.contents)).unwrap_or_default();
+    let text = chapter.map_or_default(|item| String::from_utf8_lossy(&item.contents));
     let command =
         text.lines().find_map(|line| Some(line[line.find("cargo test -p ")?..].to_owned()));
     let fallback =

@@ -94,9 +94,8 @@ fn read_settings(
     let remote = scratch.join("remote");
     write_config(&remote, &[(format!("remote.{REMOTE}.url"), address.for_git().into())])?;
     let include = format!("include.path={}", remote.display());
-    let ask = |arguments: &[&str]| {
-        git::run(folder, arguments, "").map(|text| String::from_utf8_lossy(&text).into_owned())
-    };
+    let ask =
+        |arguments: &[&str]| git::run(folder, arguments, "").map(String::from_utf8_lossy_owned);
     // Git before 2.32 has read the user's headers already, and must not send them twice.
     let mut settings = vec![("http.extraheader".to_owned(), String::new())];
     for setting in ask(&["config", "--list", "-z"])?.split_terminator('\0') {

@@ -66,7 +66,7 @@ impl Repository {
         let branch = "--format=%(objectname) the branch %(refname:lstrip=2)";
         let mut tips = run(&self.top, &["for-each-ref", branch, "refs/heads", "refs/remotes"], "")?;
         tips.extend(run(&self.top, &["stash", "list", "--format=%H %gd"], "")?);
-        let mut tips = String::from_utf8_lossy(&tips).into_owned();
+        let mut tips = String::from_utf8_lossy_owned(tips);
         let mut work = Vec::new();
         let mut place = String::new();
         for line in
@@ -107,7 +107,7 @@ impl Repository {
         list.extend(["--not", "HEAD"]);
         list.extend(of_class.iter().map(String::as_str).chain(["--"]));
         let input = String::from_iter(tips.iter().map(|(tip, _)| format!("{tip}\n")));
-        let listed = String::from_utf8_lossy(&run(&self.top, &list, &input)?).into_owned();
+        let listed = String::from_utf8_lossy_owned(run(&self.top, &list, &input)?);
         let mut places = BTreeMap::from_iter(tips.iter().copied());
         let mut first_parents = BTreeMap::new();
         let mut pairs = String::new();

@@ -127,7 +127,7 @@ fn inline_includes(root: &Path, patch: &str) -> Result<String> {
 
 /// Returns `NAME` for a line such as `+include!("../../../bugs/NAME");`.
 fn included_file(line: &str) -> Option<&str> {
-    let path = line.trim_end().strip_prefix("+include!(\"")?.strip_suffix("\");")?;
+    let path = line.trim_end().strip_circumfix("+include!(\"", "\");")?;
     let (_, name) = path.split_once("/bugs/")?;
     Some(name)
 }

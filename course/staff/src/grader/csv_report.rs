@@ -32,7 +32,7 @@ pub(super) fn csv(results: &Results) -> Vec<u8> {
         };
         let totals = [row.ok().map(|grade| grade.points), row.ok().map(|grade| grade.of)];
         let numbers = totals.into_iter().chain(parts.iter().map(part_points));
-        let numbers = numbers.map(|number| number.map(|is| is.to_string()).unwrap_or_default());
+        let numbers = numbers.map(|number| number.map_or_default(|is| is.to_string()));
         let notes = match (row, results.not_graded.get(name)) {
             (Ok(grade), None) => super::report::one_line_remarks(grade),
             (Ok(_), Some(fault)) => format!("a later upload is not graded: {fault}"),

@@ -183,7 +183,7 @@ pub(super) fn parse_csv(text: &str) -> Option<StoredValues> {
     let mut values = StoredValues::default();
     for row in file.records() {
         let row = row.ok()?;
-        let cells = Vec::from_iter(row.iter().map(|cell| cell.strip_prefix('\'').unwrap_or(cell)));
+        let cells = Vec::from_iter(row.iter().map(|cell| cell.trim_prefix('\'')));
         let name = cells.get(names).copied().unwrap_or_default();
         let is_waiting = cells.contains(&&*pending);
         for (at, &cell) in cells.iter().enumerate() {

@@ -22,7 +22,7 @@ fn score(Grade { name, points, of, wall_s, .. }: &Grade) -> String {
 
 fn summary(grade: &Grade) -> String {
     let note = undecided_note(grade.tests.iter().map(|test| &test.tally));
-    let forged = forgery_note(grade).map(|line| format!("; {line}")).unwrap_or_default();
+    let forged = forgery_note(grade).map_or_default(|line| format!("; {line}"));
     format!("{}{forged}{note}", score(grade))
 }
 
@@ -94,7 +94,7 @@ pub(super) fn one_line_remarks(grade: &Grade) -> String {
 
 /// Returns a suffix that mentions the undecided checks, if any.
 fn undecided_note<'a>(tests: impl IntoIterator<Item = &'a Tally>) -> String {
-    describe_undecided(tests).map(|note| format!("; {note}")).unwrap_or_default()
+    describe_undecided(tests).map_or_default(|note| format!("; {note}"))
 }
 
 /// Returns the result for the terminal. If it is `short`, it has one line for a submission.

@@ -35,7 +35,7 @@ impl Field {
 
     pub(super) fn from_heading(heading: &str) -> Option<Self> {
         let heading = normalize(heading);
-        Some(match heading.strip_prefix("student").unwrap_or(&heading) {
+        Some(match heading.trim_prefix("student") {
             "" if !heading.is_empty() => Field::Name,
             "name" | "fullname" | "firstname" | "lastname" => Field::Name,
             "id" | "sid" | "identifier" | "idnumber" | "number" | "userid" | "sisuserid" => {

@@ -246,7 +246,7 @@ impl<'a> Scheme<'a> {
 /// secret may be random bytes.
 fn read_secret(path: &Path) -> Result<String> {
     let bytes = fs::read(path).with_context(|| error_context("read", path))?;
-    let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes).trim_ascii();
+    let text = bytes.trim_prefix("\u{feff}".as_bytes()).trim_ascii();
     if text.is_empty() {
         bail!("{} is empty: write a secret text into it", printing::escaped_name(path));
     }

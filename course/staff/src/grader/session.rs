@@ -34,7 +34,7 @@ const REAL_TIME_CPU_SECS: u64 = 600;
 const MULTIPROCESS_LIMIT_FACTOR: u8 = 4;
 
 /// The time limit for a run on the wall clock. It ends a run that only waits.
-const TIMEOUT: Duration = Duration::from_secs(180);
+const TIMEOUT: Duration = Duration::from_mins(3);
 
 /// The most runs with processes that a static adds to a test. They end earlier if one passes, or if
 /// the test has lost all its points.
@@ -347,7 +347,7 @@ fn run_once(runner: &Runner, test: &Test, seed: u64) -> Result<Option<Attempt>> 
     let outcome = runner.run(test, Seeds { start: seed, count: 1 }, RunMode::Verbose(0));
     let outcome = outcome.with_context(|| format!("{} cannot run", test.name()))?;
     let output = logs::read_tail(&outcome.output, MAX_DIAGNOSIS_BYTES).unwrap_or_default();
-    let output = String::from_utf8_lossy(&output).into_owned();
+    let output = String::from_utf8_lossy_owned(output);
     outcome.remove_output();
     let Outcome { runs, exit: ended, is_report_forged: is_forged, .. } = outcome;
     Ok(runs.into_iter().next().map(|run| Attempt { run, ended, output, is_forged }))

@@ -115,7 +115,7 @@ impl Workspaces {
         shell.env("LAB_SEED", "1").env("CARGO_TERM_COLOR", "never");
         let output = shell.current_dir(&folder).stdin(Stdio::null()).output();
         let output = output.context("cannot run sh")?;
-        Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+        Ok(String::from_utf8_lossy_owned(output.stdout))
     }
 
     /// Applies the bug that an example needs, and reverts any other bug.

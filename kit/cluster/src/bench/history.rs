@@ -13,7 +13,7 @@ use porcupine::{Limits, Model, Operation, Page, Text, Verdict};
 use crate::lab::{Reply, Request};
 
 const CHECKER_LIMITS: Limits =
-    Limits { steps: None, bytes: Some(1 << 30), time: Some(Duration::from_secs(60)) };
+    Limits { steps: None, bytes: Some(1 << 30), time: Some(Duration::from_mins(1)) };
 
 /// A completed operation. Its times are relative to the start of the benchmark.
 #[derive(Debug)]

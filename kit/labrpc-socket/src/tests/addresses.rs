@@ -1,6 +1,7 @@
 //! Tests that only one server can bind a Unix socket's path, and that `bind` and `dial` never hang.
 
 use super::*;
+use std::assert_matches;
 
 fn short_handshake_timeout() -> Options {
     Options { handshake_timeout: Duration::from_millis(100), ..Options::default() }
@@ -28,7 +29,7 @@ fn one_of_several_servers_that_start_together_binds() {
         let living = bound.iter().filter(|bound| bound.is_ok()).count();
         assert_eq!(living, 1, "round {round}: {bound:?}");
         for error in bound.iter().filter_map(|bound| bound.as_ref().err()) {
-            assert!(matches!(error, BindError::InUse(_)), "{error}");
+            assert_matches!(error, BindError::InUse(_));
         }
     }
     assert_eq!(
@@ -49,7 +50,7 @@ fn a_closing_server_does_not_remove_the_socket_of_the_next_one() {
         let next = loop {
             match Listener::bind(&address, Options::default()) {
                 Ok(next) => break next,
-                Err(error) => assert!(matches!(error, BindError::InUse(_)), "{error}"),
+                Err(error) => assert_matches!(error, BindError::InUse(_)),
             }
         };
         ending.join().expect("the thread does not panic");
@@ -97,6 +98,6 @@ fn a_full_backlog_blocks_neither_clients_nor_servers() {
         dial(&address, short_handshake_timeout()).expect_err("no server accepts").to_string();
     assert_eq!(error, format!("cannot reach {address}: timed out"));
     let error = Listener::bind(&address, Options::default()).expect_err("a server runs there");
-    assert!(matches!(error, BindError::InUse(_)), "{error}");
+    assert_matches!(error, BindError::InUse(_));
     assert!(started.elapsed() < TIMEOUT / 2);
 }

@@ -49,7 +49,7 @@ impl OsThread {
     }
 
     pub(crate) fn system_time(self) -> Duration {
-        self.info().map(|info| duration(info.system_time)).unwrap_or_default()
+        self.info().map_or_default(|info| duration(info.system_time))
     }
 
     /// Returns whether the thread waits in the kernel, or `None` if it has ended.

@@ -1,5 +1,6 @@
 //! Measures CPU time and handles stack overflow signals on Linux and macOS.
 
+use std::mem::DropGuard;
 use std::mem::MaybeUninit;
 use std::sync::OnceLock;
 use std::time::Duration;
@@ -96,25 +97,17 @@ pub(super) unsafe fn set_handler(
 
 /// Runs `work` with a signal stack that is large enough for the fault handler.
 pub(crate) fn with_signal_stack<R>(work: impl FnOnce() -> R) -> R {
-    /// Restores the previous signal stack, even if the work unwinds.
-    struct RestoreSignalStack(libc::stack_t);
-
-    impl Drop for RestoreSignalStack {
-        fn drop(&mut self) {
-            // macOS checks the size even of a stack that is switched off.
-            self.0.ss_size = self.0.ss_size.max(libc::MINSIGSTKSZ);
-            // SAFETY: this was the thread's signal stack, and std frees it only when the
-            // thread ends.
-            unsafe { libc::sigaltstack(&self.0, std::ptr::null_mut()) };
-        }
-    }
-
     let mut memory = Box::<[u8]>::new_uninit_slice(SIGNAL_STACK_SIZE);
     let stack =
         libc::stack_t { ss_sp: memory.as_mut_ptr().cast(), ss_flags: 0, ss_size: memory.len() };
     let mut previous = libc::stack_t { ss_flags: libc::SS_DISABLE, ..stack };
     // SAFETY: `_restore` is dropped before `memory`.
     unsafe { libc::sigaltstack(&stack, &mut previous) };
-    let _restore = RestoreSignalStack(previous);
+    // macOS checks the size even of a stack that is switched off.
+    previous.ss_size = previous.ss_size.max(libc::MINSIGSTKSZ);
+    let _restore = DropGuard::new(previous, |previous| {
+        // SAFETY: this was the thread's signal stack, and std frees it only when the thread ends.
+        unsafe { libc::sigaltstack(&previous, std::ptr::null_mut()) };
+    });
     work()
 }

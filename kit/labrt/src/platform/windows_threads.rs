@@ -100,7 +100,7 @@ impl OsThread {
     }
 
     fn times(self) -> [Duration; 2] {
-        self.open().map(|it| windows::times_of_thread(it.as_raw_handle())).unwrap_or_default()
+        self.open().map_or_default(|it| windows::times_of_thread(it.as_raw_handle()))
     }
 
     /// Returns whether the thread is in a system call, or `None` if it has exited.

@@ -4,6 +4,7 @@
 //! and the handler reads the data.
 
 use std::cell::{Cell, RefCell};
+use std::mem::DropGuard;
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
 use std::thread::LocalKey;
 use std::time::{Duration, Instant};
@@ -52,7 +53,7 @@ impl Activity {
     /// Describes the calling thread.
     #[cfg_attr(windows, expect(dead_code, reason = "Windows has no signals"))]
     pub(crate) fn current() -> Self {
-        let server = super::server().map_or_else(String::new, |server| format!(" of S{server}"));
+        let server = super::server().map_or_default(|server| format!(" of S{server}"));
         let lock = LOCK_WAIT.get().and_then(|(awaited, since)| {
             let (holder, taken_at) = awaited.holder()?;
             Some(LockWait { holder, taken_at, waited: since.elapsed() })
@@ -98,14 +99,6 @@ fn with_local<T, R>(
     value: T,
     wait: impl FnOnce() -> R,
 ) -> R {
-    struct RestoreOnDrop<T: 'static>(&'static LocalKey<Cell<Option<T>>>, Option<T>);
-
-    impl<T> Drop for RestoreOnDrop<T> {
-        fn drop(&mut self) {
-            self.0.set(self.1.take());
-        }
-    }
-
-    let _restore = RestoreOnDrop(key, key.replace(Some(value)));
+    let _restore = DropGuard::new(key.replace(Some(value)), |previous| key.set(previous));
     wait()
 }

@@ -105,7 +105,7 @@ impl MemoryWatch {
         let earlier = self.earlier_times.get_or_insert_with(|| times.collect());
         if peak > limit.saturating_add(self.most_runs * BYTES_PER_RUN) {
             let since = |thread: &OsThread| {
-                earlier.iter().find(|it| it.0 == *thread).map(|it| it.1).unwrap_or_default()
+                earlier.iter().find(|it| it.0 == *thread).map_or_default(|it| it.1)
             };
             let threads = OsThread::all().into_iter().filter(|&it| it != OsThread::current());
             let load = |it: &OsThread| (it.system_time().saturating_sub(since(it)), it.cpu_time());
@@ -169,7 +169,7 @@ fn report(runs: &[Arc<Heartbeat>], thread: OsThread, peak: u64) -> ! {
         }
         None => {
             let simulated = run.filter(|run| run.is_simulated);
-            let test = simulated.map(|run| format!(" in {}", run.test_name)).unwrap_or_default();
+            let test = simulated.map_or_default(|run| format!(" in {}", run.test_name));
             printing::to_stderr(format!("\n{message}\nthe thread is {thread}{test}:\n{frames}"));
         }
     }

@@ -95,8 +95,8 @@ fn timed_operations_wait_until_their_timeout() {
         assert_eq!(rx.recv_timeout(Duration::ZERO), Err(RecvTimeoutError::Timeout));
         assert_eq!(tx.send_timeout(1, Duration::ZERO), Err(SendTimeoutError::Timeout(1)));
 
-        let handle = thread::spawn(move || tx.send_timeout(2, Duration::from_secs(60)).unwrap());
-        assert_eq!(rx.recv_timeout(Duration::from_secs(60)), Ok(2));
+        let handle = thread::spawn(move || tx.send_timeout(2, Duration::from_mins(1)).unwrap());
+        assert_eq!(rx.recv_timeout(Duration::from_mins(1)), Ok(2));
         handle.join().unwrap();
         assert!(start.elapsed() < Duration::from_secs(50));
     });
@@ -159,7 +159,7 @@ fn dropping_the_last_sender_wakes_all_receivers() {
         let (tx, rx) = bounded::<()>(0);
         let wait = |rx: Receiver<()>| thread::spawn(move || rx.recv());
         let waiting: Vec<_> = (0..3).map(|_| wait(rx.clone())).collect();
-        let timed = thread::spawn(move || rx.recv_timeout(Duration::from_secs(60)));
+        let timed = thread::spawn(move || rx.recv_timeout(Duration::from_mins(1)));
         let second = tx.clone();
         thread::sleep(2 * MS);
         drop(tx);
@@ -183,7 +183,7 @@ fn dropping_the_last_receiver_wakes_all_senders() {
         };
         let waiting: Vec<_> = (0..3).map(send).collect();
         let timed = tx.clone();
-        let timed = thread::spawn(move || timed.send_timeout(9, Duration::from_secs(60)));
+        let timed = thread::spawn(move || timed.send_timeout(9, Duration::from_mins(1)));
         let second = rx.clone();
         thread::sleep(2 * MS);
         drop(rx);

@@ -3,6 +3,7 @@
 //! deadlock in virtual mode.
 
 use std::collections::BTreeSet;
+use std::mem::DropGuard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU32, Ordering::Relaxed};
 
@@ -212,12 +213,6 @@ fn a_writer_gets_in_among_overlapping_readers() {
 /// A writer that is unwound at the end of the run no longer blocks readers.
 #[test]
 fn a_destructor_can_read_lock_during_teardown() {
-    struct ReadsOnDrop(Arc<RwLock<()>>);
-    impl Drop for ReadsOnDrop {
-        fn drop(&mut self) {
-            drop(self.0.read());
-        }
-    }
     let run = simulate(0, || {
         let lock = Arc::new(RwLock::new(()));
         let (read, written) = (Arc::clone(&lock), Arc::clone(&lock));
@@ -229,7 +224,7 @@ fn a_destructor_can_read_lock_during_teardown() {
         thread::spawn(move || drop(written.write()));
         thread::sleep(MS);
         thread::spawn(move || {
-            let _reads = ReadsOnDrop(lock);
+            let _reads = DropGuard::new(lock, |lock| drop(lock.read()));
             thread::sleep(Duration::from_secs(1));
         });
         thread::sleep(MS);

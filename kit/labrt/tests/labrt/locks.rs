@@ -227,7 +227,7 @@ fn condvar_waits_time_out() {
             other.1.notify_all();
         });
         while !*guard {
-            let end = shared.1.wait_for(&mut guard, Duration::from_secs(60));
+            let end = shared.1.wait_for(&mut guard, Duration::from_mins(1));
             assert!(!end.timed_out());
         }
         drop(guard);

@@ -7,7 +7,7 @@ use labrt::time::{Duration, Instant};
 use crate::modes::{MS, in_all_modes, simulate};
 
 /// A timeout that no test reaches.
-const LONG_TIMEOUT: Duration = Duration::from_secs(60);
+const LONG_TIMEOUT: Duration = Duration::from_mins(1);
 
 #[test]
 fn a_message_arrives_after_its_delay() {

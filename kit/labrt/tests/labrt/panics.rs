@@ -6,6 +6,7 @@
     reason = "the tests print with these macros in child processes, and check the captured output"
 )]
 
+use std::mem::DropGuard;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
@@ -46,7 +47,7 @@ fn a_panic_in_a_detached_thread_fails_the_run() {
                 panic!("number {}", 7);
             })
             .unwrap();
-        let _ = idle.recv_timeout(Duration::from_secs(60));
+        let _ = idle.recv_timeout(Duration::from_mins(1));
     };
     for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "number 7");
@@ -62,7 +63,7 @@ fn a_panic_in_a_detached_thread_fails_the_run() {
 fn a_panic_in_a_job_fails_the_run() {
     let body = || {
         thread::go("handler", || panic!("no such method"));
-        thread::sleep(Duration::from_secs(60));
+        thread::sleep(Duration::from_mins(1));
     };
     for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "no such method");
@@ -81,17 +82,13 @@ fn no_other_thread_runs_after_a_panic() {
             let steps = Arc::new(AtomicU32::new(0));
             let counter = Arc::clone(&steps);
             let failed = run(&Config { seed, engine, ..Config::default() }, move || {
-                struct CountsOnDrop(Arc<AtomicU32>);
-                impl Drop for CountsOnDrop {
-                    fn drop(&mut self) {
-                        self.0.fetch_add(1000, SeqCst);
-                        // This destructor of the failed thread waits. The
-                        // thread is leaked, and no other thread runs.
-                        thread::sleep(MS);
-                        self.0.fetch_add(1000, SeqCst);
-                    }
-                }
-                let guard = CountsOnDrop(Arc::clone(&counter));
+                let guard = DropGuard::new(Arc::clone(&counter), |counter| {
+                    counter.fetch_add(1000, SeqCst);
+                    // This destructor of the failed thread waits. The
+                    // thread is leaked, and no other thread runs.
+                    thread::sleep(MS);
+                    counter.fetch_add(1000, SeqCst);
+                });
                 for _ in 0..3 {
                     let counter = Arc::clone(&counter);
                     thread::spawn(move || {
@@ -116,7 +113,7 @@ fn a_caught_panic_fails_the_run() {
     let body = || {
         let caught = catch_unwind(|| panic!("swallowed"));
         assert!(caught.is_err());
-        thread::sleep(Duration::from_secs(60));
+        thread::sleep(Duration::from_mins(1));
     };
     for failure in failures_by_mode(body) {
         assert_eq!(failure.message, "swallowed");
@@ -232,15 +229,9 @@ fn a_passing_test_prints_nothing() {
 #[test]
 fn a_panic_in_a_destructor_is_reported() {
     let output = in_child(module_path!(), "a_panic_in_a_destructor_is_reported", &[], || {
-        struct PanicsOnDrop;
-        impl Drop for PanicsOnDrop {
-            fn drop(&mut self) {
-                panic!("not now");
-            }
-        }
         let _ = run(&Config::default(), || {
             let _ = catch_unwind(AssertUnwindSafe(|| {
-                let _panics = PanicsOnDrop;
+                let _panics = DropGuard::new((), |()| panic!("not now"));
                 panic!("first");
             }));
         });
@@ -281,15 +272,11 @@ fn a_panic_records_a_backtrace() {
 /// destructors that remove files.
 #[test]
 fn a_failed_run_waits_for_the_destructors_of_its_body() {
-    struct SlowDrop(Arc<AtomicU32>);
-    impl Drop for SlowDrop {
-        fn drop(&mut self) {
-            thread::sleep(200 * MS);
-            self.0.store(1, SeqCst);
-        }
-    }
     let dropped = Arc::new(AtomicU32::new(0));
-    let slow = SlowDrop(Arc::clone(&dropped));
+    let slow = DropGuard::new(Arc::clone(&dropped), |dropped| {
+        thread::sleep(200 * MS);
+        dropped.store(1, SeqCst);
+    });
     let run = run(&Config { clock: Clock::Real, ..Config::default() }, move || {
         let _slow = slow;
         panic!("the body fails");

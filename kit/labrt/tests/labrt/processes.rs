@@ -1,5 +1,6 @@
 //! Tests crashes and shutdowns of simulated processes.
 
+use std::mem::DropGuard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 
@@ -127,15 +128,10 @@ fn after_a_shutdown_a_panic_only_ends_its_thread() {
 
 #[test]
 fn after_a_shutdown_a_destructor_may_join_its_worker() {
-    struct JoinsOnDrop(Option<thread::JoinHandle<()>>);
-    impl Drop for JoinsOnDrop {
-        fn drop(&mut self) {
-            self.0.take().unwrap().join().unwrap();
-        }
-    }
     in_all_modes(|| {
         let owner = thread::spawn(|| {
-            let _joins = JoinsOnDrop(Some(thread::spawn(|| thread::shut_down())));
+            let worker = thread::spawn(|| thread::shut_down());
+            let _joins = DropGuard::new(worker, |worker| worker.join().unwrap());
             thread::shut_down()
         });
         assert!(owner.join().is_err());

@@ -8,7 +8,7 @@ use labrt::{Config, run, select, thread};
 
 use crate::modes::{MS, in_all_modes, simulate};
 
-const MINUTE: Duration = Duration::from_secs(60);
+const MINUTE: Duration = Duration::from_mins(1);
 
 #[test]
 fn a_ready_arm_is_chosen() {

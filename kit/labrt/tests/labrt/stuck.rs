@@ -51,7 +51,7 @@ fn blocked_report(library: &str) -> String {
 
 #[inline(never)]
 fn sleeps_for_real() {
-    std::thread::sleep(StdDuration::from_secs(60));
+    std::thread::sleep(StdDuration::from_mins(1));
     std::hint::black_box(()); // Prevents a tail call, which would remove the frame.
 }
 

@@ -42,7 +42,7 @@ fn assert_teardown(dropped: u32, leaked: usize, body: fn(Arc<AtomicU32>)) {
 fn drop_at_teardown(value: impl Send + 'static) {
     thread::spawn(move || {
         let _value = value;
-        thread::sleep(Duration::from_secs(300));
+        thread::sleep(Duration::from_mins(5));
     });
 }
 
@@ -59,7 +59,7 @@ fn destructors_of_left_over_threads_run() {
                 let _on_drop = on_drop;
                 match n % 4 {
                     0 => drop(mutex.lock()),
-                    1 => thread::sleep(Duration::from_secs(300)),
+                    1 => thread::sleep(Duration::from_mins(5)),
                     2 => drop(tx.send(())),
                     _ => loop {
                         thread::yield_now();
@@ -100,7 +100,7 @@ fn a_destructor_may_need_a_lock_that_another_thread_holds() {
         thread::spawn(move || {
             let _on_drop = OnDrop(other, || ());
             let _guard = holder.lock();
-            thread::sleep(Duration::from_secs(300));
+            thread::sleep(Duration::from_mins(5));
         });
         thread::sleep(MS);
     });
@@ -152,7 +152,7 @@ fn destructors_that_wait_for_each_other_are_leaked() {
             thread::spawn(move || {
                 let _guard = held.lock();
                 let _on_drop = OnDrop(counter, || drop(wanted.lock()));
-                thread::sleep(Duration::from_secs(300));
+                thread::sleep(Duration::from_mins(5));
             });
         };
         cross(Arc::clone(&one), Arc::clone(&two));
@@ -252,7 +252,7 @@ fn after_a_failure_nothing_is_unwound() {
             for _ in 0..3 {
                 thread::spawn(|| {
                     let _panics = OnDrop(Arc::default(), || panic!("in a destructor"));
-                    thread::sleep(Duration::from_secs(300));
+                    thread::sleep(Duration::from_mins(5));
                 });
             }
             thread::sleep(MS);
@@ -270,7 +270,7 @@ fn a_panic_in_a_destructor_at_the_end_is_reported() {
             let _ = run(&Config::default(), || {
                 let leaves = thread::Builder::new().name("leaver").spawn(|| {
                     let _panics = OnDrop(Arc::default(), || panic!("no receiver"));
-                    thread::sleep(Duration::from_secs(300));
+                    thread::sleep(Duration::from_mins(5));
                 });
                 thread::sleep(MS);
                 drop(leaves);
@@ -345,7 +345,7 @@ fn a_destructor_may_stop_and_join_a_thread_that_was_unwound() {
     let inner = Arc::clone(&counter);
     in_real_mode(move || spawn_worker_owner(inner, stop_and_join));
     let begin = Instant::now();
-    while counter.load(SeqCst) == 0 && begin.elapsed() < Duration::from_secs(60) {
+    while counter.load(SeqCst) == 0 && begin.elapsed() < Duration::from_mins(1) {
         thread::sleep(MS);
     }
     assert_eq!(counter.load(SeqCst), 1);
@@ -366,7 +366,7 @@ fn lab_time_ends_with_the_body() {
     let run = run(&Config::default(), || {
         thread::spawn(|| {
             let _sleeper = OnDrop(Arc::default(), || thread::sleep(Duration::from_secs(5)));
-            thread::sleep(Duration::from_secs(300));
+            thread::sleep(Duration::from_mins(5));
         });
         thread::sleep(MS);
     });

@@ -1,5 +1,6 @@
 //! Tests spawning, joining, sleeping and exiting, in real and virtual mode.
 
+use std::mem::DropGuard;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
@@ -82,14 +83,8 @@ fn join_waits_and_is_finished_does_not() {
 #[test]
 fn a_thread_that_exits_is_joined_with_an_error() {
     in_all_modes(|| {
-        struct CountDrop(Arc<AtomicUsize>);
-        impl Drop for CountDrop {
-            fn drop(&mut self) {
-                self.0.fetch_add(1, SeqCst);
-            }
-        }
         let dropped = Arc::new(AtomicUsize::new(0));
-        let count_drop = CountDrop(dropped.clone());
+        let count_drop = DropGuard::new(dropped.clone(), |count| _ = count.fetch_add(1, SeqCst));
         let handle = thread::spawn(move || {
             let _count_drop = count_drop;
             thread::exit();
@@ -102,18 +97,14 @@ fn a_thread_that_exits_is_joined_with_an_error() {
 #[test]
 fn destructors_of_an_exiting_thread_may_wait() {
     in_all_modes(|| {
-        struct WaitsOnDrop(labrt::channel::Sender<u32>, labrt::channel::Receiver<()>);
-        impl Drop for WaitsOnDrop {
-            fn drop(&mut self) {
-                self.0.send(1).unwrap();
-                self.1.recv().unwrap();
-                self.0.send(2).unwrap();
-            }
-        }
         let (tx, rx) = bounded(0);
         let (release, wait) = bounded(0);
         let handle = thread::spawn(move || {
-            let _waits = WaitsOnDrop(tx, wait);
+            let _waits = DropGuard::new((), |()| {
+                tx.send(1).unwrap();
+                wait.recv().unwrap();
+                tx.send(2).unwrap();
+            });
             thread::exit();
         });
         assert_eq!(rx.recv(), Ok(1));

@@ -148,12 +148,12 @@ fn resembles_event(line: &str, is_logger_output: bool) -> bool {
     let words = line.split(|it: char| !it.is_alphanumeric()).filter(|word| !word.is_empty());
     let words = Vec::from_iter(words);
     let is_function = |word: &str| FUNCTIONS.iter().any(|(name, _)| *name == word);
-    let is_columns = |three: &[&str]| {
-        three[0].parse::<u64>().is_ok() && parse_kind(three[1]).is_some() && is_function(three[2])
+    let is_columns = |[process, kind, function]: &[&str; 3]| {
+        process.parse::<u64>().is_ok() && parse_kind(kind).is_some() && is_function(function)
     };
     let is_map = line.trim_start_matches([' ', '\t', '[', '(']).starts_with(['{', '#'])
         && ["process", "type", "f"].iter().all(|field| words.contains(field));
-    is_map && !is_logger_output || words.windows(3).any(is_columns)
+    is_map && !is_logger_output || words.array_windows().any(is_columns)
 }
 
 /// Returns the first word of a text, and the rest.

@@ -41,7 +41,7 @@ impl History<'_> {
         self.operations(|call, end| {
             let key = match call.key {
                 Some(Value::Text(key)) => key.as_ref().into(),
-                other => other.map(Value::to_string).unwrap_or_default().into(),
+                other => other.map_or_default(Value::to_string).into(),
             };
             let value = || expect_string(call.event, call.value).map(Into::into);
             let input = match call.event.function {

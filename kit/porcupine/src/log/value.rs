@@ -29,7 +29,7 @@ impl<'a> Value<'a> {
         if !word.trim_start_matches(['+', '-']).starts_with(|first: char| first.is_ascii_digit()) {
             return Value::Atom(word.into());
         }
-        let number = word.strip_suffix(['N', 'M']).unwrap_or(word);
+        let number = word.trim_suffix(['N', 'M']);
         let (whole, fraction) = number.split_once('.').unzip();
         let is_decimal = |digits: &&str| digits.bytes().all(|digit| digit.is_ascii_digit());
         let fraction = fraction.filter(is_decimal).map(|digits| digits.trim_end_matches('0'));
@@ -45,7 +45,7 @@ impl<'a> Value<'a> {
     /// Returns a keyword without its colon. JSON has strings instead.
     pub(super) fn as_name(&self) -> Option<&str> {
         match self {
-            Value::Atom(name) | Value::Text(name) => Some(name.strip_prefix(':').unwrap_or(name)),
+            Value::Atom(name) | Value::Text(name) => Some(name.trim_prefix(':')),
             _ => None,
         }
     }

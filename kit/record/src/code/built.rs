@@ -177,7 +177,7 @@ pub fn check(binary: &Path, root: &Path, labs: &[PathBuf]) -> Changes {
             continue;
         }
         let has = if unit.is_certain { "has" } else { "may have" };
-        let name = printing::escaped_name(source.strip_prefix(root).unwrap_or(source));
+        let name = printing::escaped_name(source.trim_prefix(root));
         let advice = if unit.is_dirty() { "test again" } else { "run `cargo clean`" };
         changes.error = Some(format!("Cargo {has} missed a change of {name}: {advice}"));
         // If the binary does not use this unit after all, nothing else would rebuild it.

@@ -67,8 +67,7 @@ impl<N: Node> Cluster<N> {
         if let Some(name) = display_name(&self.names()[i]).filter(|_| incarnation == 1) {
             trace::note(events::Named { peer: self.server_id(i) }, || name.to_owned());
         }
-        let name =
-            display_name(&self.names()[i]).map(|name| format!(" as {name}")).unwrap_or_default();
+        let name = display_name(&self.names()[i]).map_or_default(|name| format!(" as {name}"));
         log::info!(
             target: "TEST", "S{} boots{name}, incarnation {incarnation}", self.server_id(i)
         );

@@ -89,7 +89,7 @@ mod tests {
             let _ = on_end.recv();
         });
         let writer = on_name.recv().expect("the writer starts");
-        assert!(lock_stdout_when_idle(writer, Duration::from_secs(60)).is_some());
+        assert!(lock_stdout_when_idle(writer, Duration::from_mins(1)).is_some());
         assert!(!IS_MID_LINE.load(SeqCst));
     }
 

@@ -145,10 +145,11 @@ mod tests {
         let (mut tests, mut faults) = (0, Vec::new());
         visit_test_files(Path::new("../.."), &mut |path, source| {
             let pieces = Vec::from_iter(source.split("_X"));
-            for pair in pieces.windows(2).filter(|pair| pair[1].starts_with([',', '('])) {
-                let name = pair[0].rsplit([' ', '(']).next().unwrap();
+            for [before, after] in pieces.array_windows().filter(|it| it[1].starts_with([',', '(']))
+            {
+                let name = before.rsplit([' ', '(']).next().unwrap();
                 let test = format!("{}: {name}_X", path.display());
-                let rules = parse_rules(cited_rules(pair[1]).unwrap_or_default());
+                let rules = parse_rules(cited_rules(after).unwrap_or_default());
                 faults.extend(rules.is_empty().then(|| format!("{test} names no rule")));
                 let lacking = rules.iter().filter(|rule| rule_text(rule).is_none());
                 faults.extend(lacking.map(|rule| format!("{test}: no chapter has {rule:?}")));

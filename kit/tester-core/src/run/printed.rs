@@ -51,7 +51,7 @@ impl<const KEPT_BYTES: usize> PrintBuffer<KEPT_BYTES> {
     /// Drops the beginning of `last`, up to the end of a line if a later one follows.
     fn cut(&mut self) {
         let excess = self.last.len().saturating_sub(KEPT_BYTES);
-        let Some(at) = (excess..).find(|&at| self.last.is_char_boundary(at)) else { return };
+        let at = self.last.ceil_char_boundary(excess);
         let end = self.last[at..].trim_end().find('\n').map_or(at, |length| at + length + 1);
         self.cut_lines += self.last[..end].lines().count();
         self.last.drain(..end);

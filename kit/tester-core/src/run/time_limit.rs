@@ -14,13 +14,13 @@ use crate::run::context::{Context, nanos};
 use crate::run::locks::Shared;
 
 /// The course's limit since 2018.
-const DEFAULT_LIMIT: Duration = Duration::from_secs(120);
+const DEFAULT_LIMIT: Duration = Duration::from_mins(2);
 
 /// The default timeout of `go test`.
-const MAX_LIMIT: Duration = Duration::from_secs(600);
+const MAX_LIMIT: Duration = Duration::from_mins(10);
 
 /// How long a test may continue after its last progress.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
+const IDLE_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// The time limit of one run. All times count from the start of the run.
 #[derive(Default)]

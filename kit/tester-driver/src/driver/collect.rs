@@ -150,7 +150,7 @@ impl Collector {
         let mut details = Details {
             callers,
             backtraces,
-            facts: account.as_ref().map(first_lines).unwrap_or_default(),
+            facts: account.as_ref().map_or_default(first_lines),
             broken_rule: remarks.broken_rule.filter(|_| is_consequence),
             notes: [remarks.explanations, notes].concat(),
             injected_faults: context.state().incidents().with(|all| injection_lines(all)),

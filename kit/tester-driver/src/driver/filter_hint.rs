@@ -199,8 +199,7 @@ fn hint(filter: &str, tests: &[String]) -> Option<String> {
     }
     if is_part_tag(&upper) && !go_names::is_go_name(filter) {
         let same_letter = tags.iter().find(|tag| tag.len() == 2 && tag[1..] == upper[1..]);
-        let meant =
-            same_letter.map(|tag| format!("; {upper} may be {tag} here")).unwrap_or_default();
+        let meant = same_letter.map_or_default(|tag| format!("; {upper} may be {tag} here"));
         return Some(format!(
             "the years of the course number the labs differently{meant}. This lab has {all_tags}"
         ));

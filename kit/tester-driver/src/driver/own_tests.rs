@@ -37,5 +37,5 @@ fn add(site: (&'static str, u32), text: &str) {
 
 /// Removes and returns the text of a test.
 pub(super) fn take(test: &str) -> String {
-    PRINTED.with(|all| all.remove(test)).map(|mut it| it.printed().text).unwrap_or_default()
+    PRINTED.with(|all| all.remove(test)).map_or_default(|mut it| it.printed().text)
 }

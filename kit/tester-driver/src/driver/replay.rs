@@ -114,7 +114,7 @@ fn replay_with_steps(test: &Test, first: Outcome) -> Outcome {
         // The summary must end at the violation that it has found.
         return replay_with_steps(test, merged);
     }
-    let matches = consumers.search.take().map_or_else(Vec::new, |search| {
+    let matches = consumers.search.take().map_or_default(|search| {
         search::export_matches(finish_search(test, &merged, search, states.as_ref()))
     });
     match merged {

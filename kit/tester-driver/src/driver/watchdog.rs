@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn run_that_ends_returns_its_result() {
         assert_eq!(
-            run(|| Duration::from_secs(120), &real_time_config(), Observer::default(), || ())
+            run(|| Duration::from_mins(2), &real_time_config(), Observer::default(), || ())
                 .0
                 .result,
             Ok(())

@@ -101,8 +101,8 @@ impl ChildTest {
         let path = TestName::current(std::any::type_name::<F>(), "").path;
         let output = self.command(&path).output().expect("the system can start a process");
         let child = ChildOutput {
-            stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
-            stdout: String::from_utf8_lossy(&output.stdout).into_owned(),
+            stderr: String::from_utf8_lossy_owned(output.stderr),
+            stdout: String::from_utf8_lossy_owned(output.stdout),
             status: output.status.code(),
         };
         let found =

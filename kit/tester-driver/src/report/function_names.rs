@@ -30,7 +30,7 @@ pub(crate) fn with_functions(line: &str, files: &[String]) -> String {
         if !is_under_test(path) || !path.contains("src/") {
             return None;
         }
-        let path = format!("{hidden}{}", path.strip_prefix(&hidden).unwrap_or(path));
+        let path = format!("{hidden}{}", path.trim_prefix(&hidden));
         FUNCTION_CACHE.with(|files| {
             let functions = files.entry(path).or_insert_with_key(|path| Functions::of_file(path));
             functions.at(number).map(str::to_owned)
@@ -49,7 +49,7 @@ fn add_names(line: &str, hidden: &str, function: &dyn Fn(&str, usize) -> Option<
             && let Some(Ok(number)) = parts.next().map(str::parse)
         {
             let path = without_parent_steps(file);
-            let mut named = text.replacen(file, path.strip_prefix(hidden).unwrap_or(&path), 1);
+            let mut named = text.replacen(file, path.trim_prefix(hidden), 1);
             if !rest.starts_with("in `")
                 && let Some(name) = function(&printing::with_slashes(&path), number)
             {

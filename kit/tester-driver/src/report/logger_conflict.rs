@@ -6,8 +6,6 @@
 //! the logger to the student. With `VERBOSE` or `LAB_BUNDLE`, the user has asked for the tester's
 //! logger, so there is no restart.
 
-use std::panic::PanicHookInfo;
-
 use tester_core::platform;
 
 /// Marks the second start. labrt rejects unknown names that begin with `LAB_`.
@@ -30,17 +28,13 @@ pub(super) fn restart_on_conflict() {
     labrt::run(&labrt::Config::default(), || ());
     let next = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |info| {
+        let message = info.payload_as_str().unwrap_or_default();
         // Code that ignores the error still sets its level, and may then miss its lines.
-        if errors.iter().any(|text| panic_message(info).contains(text)) || log::max_level() != level
-        {
+        if errors.iter().any(|text| message.contains(text)) || log::max_level() != level {
             restart_binary();
         }
         next(info);
     }));
-}
-
-fn panic_message<'a>(info: &'a PanicHookInfo<'_>) -> &'a str {
-    info.payload().downcast_ref::<String>().map_or("", String::as_str)
 }
 
 fn restart_binary() {

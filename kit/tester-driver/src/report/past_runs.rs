@@ -31,7 +31,7 @@ static BATCH_TOTALS: Shared<BTreeMap<String, BatchTotals>> = Shared::new(BTreeMa
 
 lazy_static! {
     static ref BUILD: Option<Build> = Build::current();
-    static ref SOURCE_HASHES: Code = BUILD.as_ref().map(Build::source_hashes).unwrap_or_default();
+    static ref SOURCE_HASHES: Code = BUILD.as_ref().map_or_default(Build::source_hashes);
     static ref TIMESTAMPS: Option<built::Timestamps> =
         BUILD.as_ref().map(|build| built::Timestamps::read(&build.binary, &build.lab_dirs));
 }
@@ -196,7 +196,7 @@ impl Build {
             early_exit::end_process(early_exit::FAILURE_STATUS);
         }
         if let Some(file) = changes.missed.first() {
-            let file = printing::escaped_name(file.strip_prefix(&self.workspace).unwrap_or(file));
+            let file = printing::escaped_name(file.trim_prefix(&self.workspace));
             console::print_wrapped(format!(
                 "warning: Cargo may have missed a change of {file}, which is older than the build. \
                  These tests may run your earlier code, and do not count: run `cargo clean`.\n"

@@ -59,7 +59,7 @@ fn find_stop(transcript: &Transcript, frames: &FrameRecorder, outcome: &Outcome)
     stop.parties.extend(failed.finding.servers.iter().map(|&server| name(server as usize)));
     let Diagnosis { sentence, places, .. } = diagnose(failed);
     // The page marks the line of the script, so the headline need not quote it.
-    stop.headline = sentence.strip_prefix(&transcript.failure_prefix).unwrap_or(&sentence).into();
+    stop.headline = sentence.trim_prefix(&transcript.failure_prefix).into();
     if failed.finding.kind == FailureKind::Todo {
         stop.headline.insert_str(0, "not written yet: ");
     }

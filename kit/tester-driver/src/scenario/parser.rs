@@ -5,7 +5,7 @@ use labrt::time::Duration;
 use super::participants::{PartyCounts, name};
 use super::pending_messages::Messages;
 
-const MAX_TIME: Duration = Duration::from_secs(60);
+const MAX_TIME: Duration = Duration::from_mins(1);
 
 /// The values of the upper-case placeholders in a [command pattern](super::Command::form).
 #[derive(Clone, Debug, PartialEq, Eq)]

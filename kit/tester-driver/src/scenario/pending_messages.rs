@@ -63,7 +63,7 @@ impl Envelope {
     }
 
     pub(super) fn numbered_label(&self) -> String {
-        let number = self.number.map(|number| number.to_string()).unwrap_or_default();
+        let number = self.number.map_or_default(|number| number.to_string());
         format!("{number:>3} {}", self.label())
     }
 

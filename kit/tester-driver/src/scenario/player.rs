@@ -152,7 +152,7 @@ impl Observer {
         let transcript = Arc::clone(&self.transcript);
         context.describe(move || {
             let location = transcript.with(|transcript| transcript.location.clone());
-            location.map(|location| format!("the scenario was at {location}")).unwrap_or_default()
+            location.map_or_default(|location| format!("the scenario was at {location}"))
         });
     }
 

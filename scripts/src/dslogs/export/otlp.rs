@@ -110,7 +110,7 @@ impl Trace {
         json!({
             "traceId": self.id,
             "spanId": id_text(id),
-            "parentSpanId": parent.map_or(String::new(), id_text),
+            "parentSpanId": parent.map_or_default(id_text),
             "name": name,
             "kind": kind,
             "startTimeUnixNano": self.format_time(times[0]),

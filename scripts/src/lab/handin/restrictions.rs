@@ -48,7 +48,7 @@ pub fn write_workspace(
 pub fn allowed_crates(handout: &[Item], lab: &str) -> Vec<String> {
     let path = Path::new(lab).join("Cargo.toml");
     let manifest = handout.iter().find(|item| item.path == path);
-    manifest.map(|item| manifest::crates(&item.contents)).unwrap_or_default()
+    manifest.map_or_default(|item| manifest::crates(&item.contents))
 }
 
 /// Describes each crate that a student has added to a lab, and that its code names.
@@ -96,7 +96,7 @@ fn forbid_unsafe(path: &Path, text: &[u8]) -> Vec<u8> {
         return text.to_vec();
     }
     // A byte order mark is valid only at the start of a file.
-    [FORBID_UNSAFE.as_bytes(), text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(text)].concat()
+    [FORBID_UNSAFE.as_bytes(), text.trim_prefix("\u{feff}".as_bytes())].concat()
 }
 
 #[cfg(test)]

@@ -140,7 +140,7 @@ impl Scanner {
                 return Err(io::Error::other("a lab must be a folder, not a link"));
             } else if kind == Kind::File && name == record::NAME {
                 let text = contents(MAX_FILE_BYTES)?.unwrap_or_default();
-                let text = text.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&text);
+                let text = text.trim_prefix("\u{feff}".as_bytes());
                 let record: serde_json::Value = serde_json::from_slice(text).unwrap_or_default();
                 let year = record["year"].as_u64().and_then(|year| u16::try_from(year).ok());
                 self.year_by_root.extend(year.map(|year| (path.with_file_name(""), year)));

@@ -124,7 +124,7 @@ fn pack(
 /// Resolves a part or lab name into the archive's name prefix and the labs to pack.
 fn resolve_labs(handout: &Handout, name: &str) -> Result<(String, Vec<&'static Lab>)> {
     let lower = name.to_ascii_lowercase();
-    let tag = lower.strip_prefix("lab").unwrap_or(&lower);
+    let tag = lower.trim_prefix("lab");
     let is_it = |part: &Part| {
         [part.tag, part.filter(), &part.tag[..1]].iter().any(|is| is.eq_ignore_ascii_case(tag))
     };

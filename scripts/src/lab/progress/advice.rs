@@ -190,7 +190,7 @@ fn part_advice(part: &Part, failed: &[(&TestHistory, &Failure)]) -> String {
         if let (FailureKind::Todo, Some(task)) = (finding.kind, finding.waiting.first()) {
             let place = finding.diagnosis.as_ref().and_then(|it| it.places.first());
             let place = place.or(finding.check.as_ref()).or(first.place.as_ref());
-            let place = place.map(|place| format!(" (at {place})")).unwrap_or_default();
+            let place = place.map_or_default(|place| format!(" (at {place})"));
             text += &wrapped(&format!("write:      {task}{place}"));
         } else {
             let TestHistory { name, failed, runs, .. } = test;

@@ -13,7 +13,7 @@ fn one_run(package: &str, name: &str, failure: Option<&str>) -> Batch {
     let failure = failure.map(|message| {
         Failure::new(0, message, None, String::new(), record::legacy::finding(message))
     });
-    let began = SystemTime::now() + Duration::from_secs(60);
+    let began = SystemTime::now() + Duration::from_mins(1);
     past_runs::example_batch(package, name, began, 1, failure)
 }
 
@@ -254,7 +254,7 @@ fn the_next_step_follows_the_student() {
 
     let change = |name: &str| {
         let file = fs::File::create(folder.path().join(name)).unwrap();
-        file.set_modified(SystemTime::now() + Duration::from_secs(600)).unwrap();
+        file.set_modified(SystemTime::now() + Duration::from_mins(10)).unwrap();
     };
     change("raft/src/.raft.rs.swp");
     change("raft/src/.#raft.rs");

@@ -99,7 +99,7 @@ fn write_case(xml: &mut Writer, (tally, reason): &Case<'_>) -> io::Result<()> {
 
 fn write_failures(xml: &mut Writer, tally: &Tally) -> io::Result<()> {
     let first = tally.failures.iter().min_by_key(|failed| failed.seed);
-    let headline = first.map(FailureRecord::headline).unwrap_or_default();
+    let headline = first.map_or_default(FailureRecord::headline);
     let message = format!("{} of {} runs failed: {headline}", tally.failed, tally.runs);
     let mut text = String::new();
     for FailureRecord { seed, message, replay, .. } in &tally.failures {

@@ -15,7 +15,7 @@ pub(crate) fn parse_failure(output: &str) -> Option<Failure> {
     let find_message = |starts: &[&str]| {
         let line =
             output.lines().rfind(|line| starts.iter().any(|start| line.starts_with(start)))?;
-        let message = line.strip_prefix("note: ").unwrap_or(line).to_owned();
+        let message = line.trim_prefix("note: ").to_owned();
         Some(Failure { message, place: None, finding: Finding::new(FailureKind::Assertion) })
     };
     find_message(&["note: test did not panic", "note: panic did not contain"])

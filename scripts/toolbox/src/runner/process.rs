@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn the_status_of_a_child_is_returned() {
         let process = shell("sleep 0.05; exit 7");
-        assert!(process.wait(Duration::from_secs(60)));
+        assert!(process.wait(Duration::from_mins(1)));
         let ended = process.kill_and_reap();
         assert_eq!(ended.status.code(), Some(7));
         assert!(ended.wall_time >= Duration::from_millis(50), "{ended:?}");

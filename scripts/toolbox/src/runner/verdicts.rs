@@ -157,7 +157,7 @@ impl FinishedProcess<'_> {
     /// Returns the last line that the process wrote, which often says why it ended.
     fn last_line(&self) -> String {
         let line = self.output.lines().rev().find(|line| !line.trim().is_empty());
-        line.map_or(String::new(), |line| format!(": {}", line.trim()))
+        line.map_or_default(|line| format!(": {}", line.trim()))
     }
 }
 

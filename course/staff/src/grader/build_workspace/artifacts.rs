@@ -92,7 +92,7 @@ impl BuildWorkspace {
     }
 
     pub(super) fn path_in_copy(&self, built: &Artifacts, path: &Path) -> PathBuf {
-        built.copy.path().join(path.strip_prefix(&self.root).unwrap_or(path))
+        built.copy.path().join(path.trim_prefix(&self.root))
     }
 }
 

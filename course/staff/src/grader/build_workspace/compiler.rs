@@ -58,7 +58,7 @@ impl BuildWorkspace {
             excess = self.sandbox.exceeded_limit(&process);
         }
         let status = self.sandbox.inner_status(process.kill_and_reap().status);
-        let messages = String::from_utf8_lossy(&capture.finish()).into_owned();
+        let messages = String::from_utf8_lossy_owned(capture.finish());
         let name = self.package_name(lab.package);
         let mut lines = messages.lines().map(str::trim);
         let host_failure = lines.find(|line| {

@@ -87,10 +87,7 @@ fn start_services(link: &Arc<Connection>, (name, values, level): StartArgs) -> S
 /// Makes a panic in any thread end the child, because with threads it would end the run.
 fn report_panics(link: Arc<Connection>) {
     std::panic::set_hook(Box::new(move |info| {
-        let payload = info.payload();
-        let text = payload.downcast_ref::<String>().map(String::as_str);
-        let text = text.or(payload.downcast_ref::<&str>().copied());
-        let mut message = text.unwrap_or("a panic without a message").to_owned();
+        let mut message = info.payload_as_str().unwrap_or("a panic without a message").to_owned();
         let is_wanted = RunOptions::from_env().config.backtrace;
         let calls = if is_wanted { Backtrace::force_capture() } else { Backtrace::capture() };
         if calls.status() == BacktraceStatus::Captured {

@@ -210,7 +210,7 @@ impl Child {
     fn forward_output(&self, output: PipeReader) {
         let lines = BufReader::new(output).split(b'\n').map_while(Result::ok);
         for line in lines.skip_while(|line| line.is_empty() || line == b"running 1 test") {
-            let line = String::from_utf8_lossy(&line).into_owned();
+            let line = String::from_utf8_lossy_owned(line);
             let text = printing::escaped_lines(&format!("{}: {line}\n", self.name)).to_string();
             if labrt::output::offer(&text) {
                 printing::raw_to_captured_stderr(&text);
@@ -290,7 +290,7 @@ impl Watcher {
             thread::sleep(Duration::from_millis(1));
         }
         let mut death = panic.unwrap_or_else(|| {
-            let status = status.map(|status| format!(" ({status})")).unwrap_or_default();
+            let status = status.map_or_default(|status| format!(" ({status})"));
             let message = format!("the process of {} has ended by itself{status}", child.name);
             Failure { message, location: None, thread: thread::label(), time: Duration::ZERO }
         });

@@ -7,8 +7,8 @@ use super::{PATTERN_SIGNS, TORTURE, leaf, part_tag};
 
 /// Whether a filter is written like a name in Go: `Partition`, `Wc`, `Test4`.
 pub(super) fn is_go_name(filter: &str) -> bool {
-    let mut pairs = filter.as_bytes().windows(2);
-    pairs.any(|pair| pair[0].is_ascii_uppercase() && pair[1].is_ascii_lowercase())
+    let mut pairs = filter.as_bytes().array_windows();
+    pairs.any(|[first, next]| first.is_ascii_uppercase() && next.is_ascii_lowercase())
 }
 
 /// Returns the alternatives of a simple regular expression: `3[AB]$` gives `3A` and `3B`. Of a text

@@ -123,7 +123,7 @@ fn json_line(moment: &EventContext<'_>) -> String {
         server: moment.server.map(|server| server as u64),
         kind: kind.to_owned(),
         fields,
-        site: event.site.map(labrt::file_and_line).unwrap_or_default(),
+        site: event.site.map_or_default(labrt::file_and_line),
     }
     .line()
 }

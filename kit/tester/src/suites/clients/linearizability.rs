@@ -99,7 +99,7 @@ impl<R: Calls> HistoryChecker<R> {
                 context.describe(move || line.clone());
                 // The reason begins with its summary.
                 finding.reason = reason.iter().flat_map(|it| it.lines()).next().map(str::to_owned);
-                let reason = reason.map(|reason| format!("\n{reason}")).unwrap_or_default();
+                let reason = reason.map_or_default(|reason| format!("\n{reason}"));
                 CheckResult::Failed(format!("{FAILURE_MESSAGE}{reason}"))
             }
         };

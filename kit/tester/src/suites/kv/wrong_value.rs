@@ -96,7 +96,7 @@ impl<'a> WrongRead<'a> {
         let mut puts = self.writes.iter().filter(|write| write.is_put);
         let first = puts.find(|put| self.result.starts_with(&put.value) && self.is_unique(put));
         let mut suspects = self.repeated_appends();
-        suspects.extend(first.map(|put| self.appends_that_survive(put)).unwrap_or_default());
+        suspects.extend(first.map_or_default(|put| self.appends_that_survive(put)));
         suspects.extend(self.missing_writes(first));
         if suspects.first().is_none_or(|(write, ..)| !self.is_unique(write)) {
             suspects.truncate(1);

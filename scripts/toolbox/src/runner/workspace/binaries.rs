@@ -107,7 +107,7 @@ impl Workspace {
         for (index, executable) in test_binaries(labs, &executables) {
             let Executable { path, target, .. } = executable;
             let lab = &labs[index];
-            let mut env_vars = environments.get(path).map_or(Vec::new(), |it| it.to_vec());
+            let mut env_vars = environments.get(path).map_or_default(|it| it.to_vec());
             env_vars.extend(copies.iter().flat_map(|it| it.variables.clone()));
             let binary = copies.as_ref().map_or(path.clone(), |it| it.path_of(executable));
             let code = codes.get(index).cloned().unwrap_or_default();

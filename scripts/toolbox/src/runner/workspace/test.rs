@@ -76,8 +76,8 @@ impl Test {
         command.arg("--list").current_dir(&self.folder).envs(self.env_vars.iter().cloned());
         command.env("CARGO_MANIFEST_DIR", &*self.folder).env(record::line::LINT_VAR, "1");
         // If the binary cannot start, its first run reports that.
-        let text = command.output().map(|output| output.stderr).unwrap_or_default();
-        String::from_utf8_lossy(&text).into_owned()
+        let text = command.output().map_or_default(|output| output.stderr);
+        String::from_utf8_lossy_owned(text)
     }
 
     /// Fails if a rebuild has changed the code in the binary, or in a program that it starts.
