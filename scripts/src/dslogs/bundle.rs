@@ -61,7 +61,7 @@ fn resolve_link(folder: PathBuf) -> (PathBuf, Vec<DatedFolder>) {
     let Some(target) = target else { return (folder, Vec::new()) };
     let parent = folder.parent().unwrap_or(Path::new("")).to_owned();
     let shown = parent.join(target);
-    let directory = if parent.as_os_str().is_empty() { Path::new(".") } else { &parent };
+    let directory = if parent.is_empty() { Path::new(".") } else { &parent };
     let entries = std::fs::read_dir(directory).into_iter().flatten().flatten();
     let mut siblings: Vec<DatedFolder> = entries
         .filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))

@@ -78,7 +78,7 @@ pub(crate) fn is_current(path: &Path, old: &[u8], new: &[u8]) -> bool {
 pub(crate) fn remove_and_prune(folder: &Path, name: &Path) -> Result<(), String> {
     let path = folder.join(name);
     fs::remove_file(&path).map_err(|error| failed("remove", &path, &error))?;
-    for parent in name.ancestors().skip(1).filter(|parent| !parent.as_os_str().is_empty()) {
+    for parent in name.ancestors().skip(1).filter(|parent| !parent.is_empty()) {
         let _ = fs::remove_dir(folder.join(parent));
     }
     Ok(())

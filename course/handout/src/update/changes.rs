@@ -39,7 +39,7 @@ pub(super) fn check_paths(
     let removed = BTreeSet::from_iter(removals.map(|change| workspace.join(&change.path)));
     let ignore_file = state_dir::ignore_file();
     for file in changes.iter().map(|change| &change.path).chain([&ignore_file]) {
-        for path in file.ancestors().filter(|path| !path.as_os_str().is_empty()) {
+        for path in file.ancestors().filter(|path| !path.is_empty()) {
             let full = workspace.join(path);
             let Ok(mut found) = full.symlink_metadata() else { continue };
             if policy.follows_links {

@@ -107,8 +107,8 @@ impl Replica for SlowReplica {
 
     fn tick(&mut self) {
         self.ticks += 1;
-        while self.proposed.front().is_some_and(|(due, _)| *due <= self.ticks) {
-            self.io.send(0, self.proposed.pop_front().unwrap().1);
+        while let Some((_, command)) = self.proposed.pop_front_if(|(due, _)| *due <= self.ticks) {
+            self.io.send(0, command);
         }
     }
 

@@ -28,7 +28,7 @@ impl Lock {
     /// without a lock, because the lock protects only the logs.
     pub fn acquire(folder: &Path) -> Result<Option<Lock>> {
         record::draft::remove_abandoned(folder);
-        let missing = |path: &&Path| !path.as_os_str().is_empty() && !path.exists();
+        let missing = |path: &&Path| !path.is_empty() && !path.exists();
         let created_folders = folder.ancestors().take_while(missing).map(Path::to_owned).collect();
         let file = folder.join(LOCK_FILE);
         let open = || OpenOptions::new().create(true).truncate(false).write(true).open(&file);

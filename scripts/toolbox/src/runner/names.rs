@@ -267,7 +267,7 @@ fn find<'a>(name: &str, years: Years, tests: &[TestInfo<'a>]) -> Vec<&'a Test> {
     };
     let by_rust_name = |info: &TestInfo| {
         // The sources show only the file of a test, and not its whole path.
-        let is_listed = !info.test.binary.as_os_str().is_empty();
+        let is_listed = !info.test.binary.is_empty();
         name == info.test.path || info.test.name() == if is_listed { name } else { leaf(name) }
     };
     let wanted = normalize(name);
