@@ -39,7 +39,7 @@ pub(super) enum Subcommands {
     Cluster(super::cluster::Options),
     /// Replay the last failure, and print the steps with some words.
     Grep(super::grep::Options),
-    /// Find a short run with the same failure, and print its steps.
+    /// Find a short run with the same failure, and print its report.
     Explain(Explain),
     /// Play a scenario: you run each clock and deliver each message.
     Play(Play),
