@@ -3,35 +3,38 @@
 
 #![cfg(unix)]
 
+mod common;
+
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 use std::process::Command;
 
+use common::{CommandExt, Folder, assert_snapshot, repo_root, str};
 use pulldown_cmark::{Event, Parser};
 
 #[test]
 fn wrong_argument_is_one_line_that_names_it() {
-    let dstest = ("dstest", env!("CARGO_BIN_EXE_dstest"));
-    let dslogs = ("dslogs", env!("CARGO_BIN_EXE_dslogs"));
-    for ((name, program), arguments, message) in [
-        (dstest, [b"2A".as_slice(), b"raft\xff"], r"the argument raft\xff is not UTF-8"),
-        (dslogs, [b"--from", b"\xff"], r"the argument \xff is not UTF-8"),
-        (dstest, [b"2A", "--no\u{202e}".as_bytes()], r"unexpected argument '--no\u{202e}' found"),
-        (
-            dstest,
-            [b"raft", b"--verbos"],
-            "unexpected argument '--verbos' found; tip: a similar argument exists: '--verbose'",
-        ),
-        (dslogs, [b"x", b"--no\x1b[2J"], "unexpected argument '--no' found"),
+    let [dstest, dslogs] = [env!("CARGO_BIN_EXE_dstest"), env!("CARGO_BIN_EXE_dslogs")];
+    let mut errors = Vec::new();
+    for (program, arguments, name) in [
+        (dstest, [b"2A".as_slice(), b"raft\xff"], r" raft\xff "),
+        (dslogs, [b"--from", b"\xff"], r" \xff "),
+        (dstest, [b"2A", "--no\u{202e}".as_bytes()], r"'--no\u{202e}'"),
+        (dstest, [b"raft", b"--verbos"], "'--verbose'"),
+        (dslogs, [b"x", b"--no\x1b[2J"], "'--no'"),
     ] {
-        let mut command = Command::new(program);
-        command.args(arguments.map(OsStr::from_bytes));
-        let output = command.output().expect("the program was built with this test");
-        let stderr = String::from_utf8_lossy(&output.stderr);
-        assert!(stderr.starts_with(&format!("{name}: {message}")), "{stderr}");
-        assert_eq!((stderr.lines().count(), output.status.code()), (1, Some(2)), "{stderr}");
+        errors.push(Command::new(program).args(arguments.map(OsStr::from_bytes)).run().error());
+        assert!(errors.last().unwrap().contains(name), "{errors:?}");
     }
+    let snapshot = str![[r#"
+dstest: the argument raft\xff is not UTF-8: names and numbers must be UTF-8
+dslogs: the argument \xff is not UTF-8: names and numbers must be UTF-8
+dstest: unexpected argument '--no\u{202e}' found; tip: to pass '--no\u{202e}' as a value, use '-- --no\u{202e}'
+dstest: unexpected argument '--verbos' found; tip: a similar argument exists: '--verbose'
+dslogs: unexpected argument '--no' found; tip: to pass '--no' as a value, use '-- --no'
+"#]];
+    assert_snapshot(&errors.join("\n"), snapshot);
 }
 
 /// Each year has its own labs and parts, but all workspaces get the same help texts. Only dstest's
@@ -46,9 +49,7 @@ fn help_names_no_lab_or_part_of_one_year() {
     commands.push((env!("CARGO_BIN_EXE_dslogs"), vec!["--help"]));
     let mut mentions = Vec::new();
     for (program, arguments) in commands {
-        let output = Command::new(program).args(&arguments).output().unwrap();
-        assert!(output.status.success(), "{program} {arguments:?}");
-        let help = String::from_utf8(output.stdout).unwrap();
+        let help = Command::new(program).args(&arguments).exits(0).stdout;
         for line in help.lines().filter(|line| !line.starts_with("Example: scripts/dstest ")) {
             let is_name = |word: &str| {
                 matches!(word.as_bytes(), [.., b'1'..=b'5', b'A'..=b'E'])
@@ -68,18 +69,15 @@ fn help_names_no_lab_or_part_of_one_year() {
 fn commands_in_the_pages_have_valid_options() {
     let mut errors = Vec::new();
     let mut checked = 0;
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let mut git = Command::new("git");
+    let kit = Folder::at(repo_root());
     // The changelog also has the commands of former versions.
-    let files =
-        git.args(["ls-files", "*.md", ":!CHANGELOG.md"]).current_dir(root).output().unwrap();
-    for page in String::from_utf8(files.stdout).unwrap().lines() {
-        let text = std::fs::read_to_string(root.join(page)).unwrap();
-        for event in Parser::new(&text) {
+    for page in kit.git("ls-files *.md :!CHANGELOG.md").lines() {
+        for event in Parser::new(&kit.read(page)) {
             let (Event::Code(code) | Event::Text(code)) = event else { continue };
             for line in code.lines() {
-                let line = line.strip_prefix("$ ").unwrap_or(line);
-                let Some(command) = line.strip_prefix("scripts/") else { continue };
+                let Some(command) = line.trim_prefix("$ ").strip_prefix("scripts/") else {
+                    continue;
+                };
                 let Some(error) = option_errors(command) else { continue };
                 checked += 1;
                 errors.extend((!error.is_empty()).then(|| format!("{page}: {line}: {error}")));
@@ -127,6 +125,5 @@ fn option_errors(command: &str) -> Option<String> {
         return None;
     }
     // With `--help` at the end, a program reads the options before it, and does nothing else.
-    let output = Command::new(program).args(arguments).arg("--help").output().unwrap();
-    Some(String::from_utf8(output.stderr).unwrap())
+    Some(Command::new(program).args(arguments).arg("--help").run().stderr)
 }

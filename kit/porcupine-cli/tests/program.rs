@@ -1,16 +1,17 @@
 //! Tests the `porcupine` binary's output, exit status and error messages.
 
+#[path = "../../../scripts/tests/common/mod.rs"]
+mod common;
 #[path = "../../porcupine/tests/support/mod.rs"]
 mod support;
 
-use std::fs;
-use std::path::{Path, PathBuf};
-#[cfg(target_os = "linux")]
-use std::process::Stdio;
-use std::process::{Command, Output};
+use std::fs::File;
+use std::process::Command;
 
+use common::{CommandExt, Folder, Output, assert_snapshot, assert_table, str, utf16};
 use porcupine::log;
-use support::{Plan, Service, history};
+use serde_json::Value;
+use support::{Plan, Service};
 
 /// Two processes use a register. The last read is illegal, because it does not
 /// return the written value.
@@ -25,208 +26,151 @@ INFO  jepsen.util - 0\t:invoke\t:read\tnil
 INFO  jepsen.util - 0\t:ok\t:read\tnil
 ";
 
-/// A temporary directory with a file `history`.
-struct TestDir {
-    dir: tempfile::TempDir,
+/// Returns a folder with the file `history`.
+fn history(contents: impl AsRef<[u8]>) -> Folder {
+    let folder = Folder::new(&[]);
+    folder.write("history", contents);
+    folder
 }
 
-impl TestDir {
-    fn new(history: &str) -> TestDir {
-        let dir = tempfile::tempdir().expect("the system has a temporary directory");
-        fs::write(dir.path().join("history"), history).expect("the directory is writable");
-        TestDir { dir }
+/// Returns a folder with a generated key/value history.
+fn generated(service: Service) -> Folder {
+    let plan = Plan { seed: 3, clients: 5, operations: 30, keys: 3, pause: 50, service };
+    let mut text = Vec::new();
+    log::kv::write(&mut text, &support::history(plan)).unwrap();
+    history(text)
+}
+
+impl Folder {
+    fn porcupine(&self, arguments: &str) -> Command {
+        self.command(env!("CARGO_BIN_EXE_porcupine"), arguments)
     }
 
-    /// Creates a directory with a generated key/value history.
-    fn with_generated_history(service: Service) -> TestDir {
-        let plan = Plan { seed: 3, clients: 5, operations: 30, keys: 3, pause: 50, service };
-        let mut text = Vec::new();
-        log::kv::write(&mut text, &history(plan)).expect("writing to a Vec cannot fail");
-        TestDir::new(&String::from_utf8(text).expect("the log is UTF-8"))
+    fn run(&self, arguments: &str) -> Output {
+        self.porcupine(arguments).run()
     }
 
-    fn path(&self, name: &str) -> PathBuf {
-        self.dir.path().join(name)
+    /// Returns stdout, after checking the exit status and that stderr is empty.
+    #[track_caller]
+    fn check(&self, arguments: &str, status: i32) -> String {
+        let output = self.run(arguments).exits(status);
+        assert_eq!(output.stderr, "");
+        output.stdout
     }
 
-    fn run(&self, arguments: &[&str]) -> Output {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
-        command.current_dir(self.dir.path()).args(arguments).output().expect("the program starts")
-    }
-
-    /// Returns stdout, after asserting the exit status and that stderr is empty.
-    fn stdout(&self, arguments: &[&str], status: i32) -> String {
-        let output = self.run(arguments);
-        assert_eq!(utf8(output.stderr), "");
-        assert_eq!(output.status.code(), Some(status));
-        utf8(output.stdout)
-    }
-
-    /// Runs the binary with the given outputs. Returns its exit status, and stderr if piped.
-    #[cfg(target_os = "linux")]
-    fn run_to(&self, stdout: Stdio, stderr: Stdio, arguments: &[&str]) -> (Option<i32>, String) {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
-        command.current_dir(self.dir.path()).args(arguments).stdout(stdout).stderr(stderr);
-        let child = command.spawn().expect("the program starts");
-        let output = child.wait_with_output().expect("the program ends");
-        (output.status.code(), utf8(output.stderr))
-    }
-
-    /// Runs the binary on invalid input, and returns its one-line error message.
-    fn expect_error(&self, arguments: &[&str]) -> String {
-        let output = self.run(arguments);
-        assert_eq!(output.status.code(), Some(2));
-        assert_eq!(utf8(output.stdout), "");
-        let line = utf8(output.stderr);
-        assert_eq!(line.matches('\n').count(), 1, "{line}");
-        line.trim_end().to_owned()
+    /// Returns the number of operations and of partitions, after checking the exit status.
+    #[track_caller]
+    fn counts(&self, arguments: &str, status: i32) -> (u64, usize) {
+        let json = json(&self.run(&format!("--json {arguments}")).exits(status).stdout);
+        (json[0]["operations"].as_u64().unwrap(), json[0]["partitions"].as_array().unwrap().len())
     }
 }
 
-fn utf8(bytes: Vec<u8>) -> String {
-    String::from_utf8(bytes).expect("the program prints UTF-8")
+fn json(text: &str) -> Value {
+    serde_json::from_str(text).unwrap()
+}
+
+/// Returns the error for a history, in which `\n` stands for a line break. Checks that the error
+/// is about the last line, and that there is no page.
+fn error_in_last_line(text: &str, options: &str) -> String {
+    let folder = history(text.replace(r"\n", "\n"));
+    let error = folder.run(&format!("{options} --page page.html history")).error();
+    assert!(!folder.has("page.html"));
+    let place = format!("porcupine: history:{}: ", folder.read("history").lines().count());
+    error.strip_prefix(&place).expect(&error).to_owned()
 }
 
 #[test]
 fn exit_status_is_the_verdict() {
-    let good = TestDir::with_generated_history(Service::Correct);
-    let line = good.stdout(&["--model", "kv", "history"], 0);
-    assert!(line.starts_with("history: linearizable: 150 operations in 3 partitions, "), "{line}");
-    assert!(!line.contains("(steps="), "{line}");
-    assert!(
-        good.stdout(&["--no-partition", "history"], 0).contains("linearizable: 150 operations, ")
-    );
-    let line = good.stdout(&["--steps", "20", "--counts", "history"], 2);
-    assert!(line.starts_with("history: not decided: "), "{line}");
-    assert!(line.contains("steps=20 "), "{line}");
-    let bad = TestDir::with_generated_history(Service::StaleGet);
-    assert!(bad.stdout(&["history"], 1).starts_with("history: NOT linearizable: "));
-    let lines = bad.stdout(&["--full", "history"], 1);
-    assert!(lines.contains("\n    client ") && lines.ends_with(" this result\n"), "{lines}");
+    let (good, bad) = (generated(Service::Correct), generated(Service::StaleGet));
+    assert_eq!(good.counts("--model kv history", 0), (150, 3));
+    assert_eq!(good.counts("--no-partition history", 0), (150, 1));
+    let lines = [
+        good.check("--model kv history", 0),
+        good.check("--no-partition history", 0),
+        good.check("--steps 20 --counts history", 2),
+        bad.check("history", 1),
+        bad.check("--full history", 1),
+    ];
+    assert!(!lines[0].contains("steps=") && lines[2].contains("steps=20 "), "{lines:?}");
+    assert!(lines[4].contains("\n    client "), "{lines:?}");
+    let snapshot = str![[r#"
+history: linearizable: 150 operations in 3 partitions, [TIME] ms
+history: linearizable: 150 operations, [TIME] ms
+history: not decided: 150 operations in 3 partitions, [TIME] ms (steps=20 insertions=18 depth=16)
+history: NOT linearizable: 150 operations in 3 partitions, [TIME] ms
+history: NOT linearizable: 150 operations in 3 partitions, [TIME] ms
+    client 4: get('2') -> 'x 3 0 yx 4 2 yx 4 3 yx 4 4 yx 1 4 yx 4 7 yx 0 7 yx 2 8 y' between 1185 and 1240: no valid order of the operations gives this result
+"#]];
+    assert_snapshot(&lines.concat(), snapshot);
 }
 
 #[test]
 fn register_operation_may_have_an_unknown_outcome() {
-    let dir = TestDir::new(STALE_READ);
-    let line = dir.stdout(&["--model", "register", "history"], 1);
-    assert!(line.starts_with("history: NOT linearizable: 4 operations, "), "{line}");
-    // The outcome of the compare-and-set is unknown, so it may take effect
-    // after its timeout.
+    assert_eq!(history(STALE_READ).counts("--model register history", 1), (4, 1));
+    // The outcome of the compare-and-set is unknown, so it may take effect after its timeout.
     let lines: Vec<_> = STALE_READ.lines().collect();
     let read = |value| [lines[0], &lines[7].replace("nil", value)].join("\n");
-    let seen_late = [&lines[..6].join("\n"), &read("4"), &read("2")].map(String::as_str).join("\n");
-    assert!(TestDir::new(&seen_late).stdout(&["history"], 0).contains(": linearizable: "));
+    history([lines[..6].join("\n"), read("4"), read("2")].join("\n")).check("history", 0);
 }
 
 #[test]
 fn several_files_print_a_table() {
-    let dir = TestDir::with_generated_history(Service::Correct);
-    fs::write(dir.path("stale"), STALE_READ).expect("the directory is writable");
-    assert!(!dir.stdout(&["history", "stale"], 1).contains("insertions"));
-    let table = dir.stdout(&["--counts", "history", "stale"], 1);
-    let lines: Vec<_> = table.lines().collect();
-    assert_eq!(lines.len(), 4);
-    assert!(lines[0].contains("file") && lines[0].contains("insertions"), "{table}");
-    assert!(lines[1].contains("history") && lines[1].contains(" linearizable"), "{table}");
-    assert!(lines[2].contains("stale") && lines[2].contains("NOT linearizable"), "{table}");
-    assert!(lines[3].starts_with("2 histories in "), "{table}");
-    assert!(lines[3].ends_with(": 1 linearizable, 1 NOT linearizable"), "{table}");
+    let dir = generated(Service::Correct);
+    dir.write("stale", STALE_READ);
+    assert!(!dir.check("history stale", 1).contains("insertions"));
+    let table = dir.check("--counts history stale", 1);
+    let [head, good, stale, sums] = Vec::from_iter(table.lines())[..] else { panic!("{table}") };
+    assert!(head.contains("file") && head.contains("insertions"), "{table}");
+    assert!(good.contains("history  linearizable") && stale.contains("stale    NOT "), "{table}");
+    assert_snapshot(sums, str!["2 histories in [TIME] ms: 1 linearizable, 1 NOT linearizable"]);
 }
 
 #[test]
 fn json_has_the_counts_of_every_partition() {
-    let dir = TestDir::with_generated_history(Service::Correct);
-    let json: serde_json::Value =
-        serde_json::from_str(&dir.stdout(&["--json", "--full", "history"], 0))
-            .expect("the output is JSON");
-    assert_eq!(json[0]["verdict"], "ok");
-    assert_eq!(json[0]["model"], "kv");
-    let partitions = json[0]["partitions"].as_array().expect("the value is a list");
+    let json = json(&generated(Service::Correct).check("--json --full history", 0));
+    assert_eq!([&json[0]["verdict"], &json[0]["model"]], ["ok", "kv"]);
+    let partitions = json[0]["partitions"].as_array().unwrap();
     let steps: u64 = partitions.iter().filter_map(|part| part["steps"].as_u64()).sum();
     assert_eq!((partitions.len(), json[0]["steps"].as_u64()), (3, Some(steps)));
 }
 
 #[test]
 fn page_is_written() {
-    let dir = TestDir::with_generated_history(Service::LostAppend);
-    dir.stdout(&["--page", "page.html", "history"], 1);
-    let page = fs::read_to_string(dir.path("page.html")).expect("the page exists");
-    assert!(page.contains("\"Verdict\":\"Illegal\""));
-    assert!(page.contains("<title>history</title>"));
+    let dir = generated(Service::LostAppend);
+    dir.check("--page page.html history", 1);
+    let page = dir.read("page.html");
+    assert!(page.contains("\"Verdict\":\"Illegal\"") && page.contains("<title>history</title>"));
 }
 
 #[test]
 fn invalid_line_of_a_kv_history_is_reported() {
-    let kv = |line: &str| {
-        let first = r#"{:process 0, :type :invoke, :f :append, :key "4", :value "a"}"#;
-        let dir = TestDir::new(&format!("{first}\n{line}\n"));
-        let error = dir.expect_error(&["--page", "page.html", "history"]);
-        assert!(!Path::new(&dir.path("page.html")).exists());
-        error
-    };
-    for (line, message) in [
-        ("nonsense", "expected a map, found nonsense"),
-        (r#"{:process 0, :type :ok, :f :append, :key "4"#, "a string has no closing quote"),
-        (
-            r#"{:process 0, :type :late, :f :append, :key "4"}"#,
-            "unknown type :late: expected :invoke, :ok, :fail or :info",
-        ),
-        (
-            r#"{:process 1, :type :invoke, :f :swap, :key "4"}"#,
-            "unknown operation :swap: expected :read, :write, :cas, :get, :put or :append",
-        ),
-        (
-            r#"{:process 1, :type :ok, :f :get, :key "4", :value "a"}"#,
-            "process 1 returns from an operation that it did not invoke",
-        ),
-        (
-            r#"{:process 0, :type :invoke, :f :get, :key "4", :value nil}"#,
-            "process 0 invokes again before its operation returns",
-        ),
-        (
-            r#"{:process 0, :type :ok, :f :append, :key "5", :value "a"}"#,
-            r#"the line returns from :append of "5", but process 0 invoked :append of "4""#,
-        ),
-        (
-            r#"{:process 0, :type :ok, :f :append, :key "4", :value "b"}"#,
-            r#"the line returns "b", but process 0 invoked "a""#,
-        ),
-        (r#"{:process 0, :type :ok, :process 1}"#, "the field :process occurs twice"),
-    ] {
-        assert_eq!(kv(line), format!("porcupine: history:2: {message}"));
-    }
-}
-
-#[test]
-fn return_before_the_call_is_reported() {
-    let dir = TestDir::new(
-        "{:process 0, :type :invoke, :f :get, :key \"k\", :value nil, :time 10}\n\
-         {:process 0, :type :ok, :f :get, :key \"k\", :value \"\", :time 9}\n",
-    );
-    let message = "porcupine: history:2: process 0 returns at 9, before its call at 10";
-    assert_eq!(dir.expect_error(&["history"]), message);
+    let first = r#"{:process 0, :type :invoke, :f :append, :key "4", :value "a"}"#;
+    let table = str![[r#"
+nonsense => expected a map, found nonsense
+{:process 0, :type :ok, :f :append, :key "4 => a string has no closing quote
+{:process 0, :type :late, :f :append, :key "4"} => unknown type :late: expected :invoke, :ok, :fail or :info
+{:process 1, :type :invoke, :f :swap, :key "4"} => unknown operation :swap: expected :read, :write, :cas, :get, :put or :append
+{:process 1, :type :ok, :f :get, :key "4", :value "a"} => process 1 returns from an operation that it did not invoke
+{:process 0, :type :invoke, :f :get, :key "4", :value nil} => process 0 invokes again before its operation returns
+{:process 0, :type :ok, :f :append, :key "5", :value "a"} => the line returns from :append of "5", but process 0 invoked :append of "4"
+{:process 0, :type :ok, :f :append, :key "4", :value "b"} => the line returns "b", but process 0 invoked "a"
+{:process 0, :type :ok, :process 1} => the field :process occurs twice
+"#]];
+    assert_table(table, |line| error_in_last_line(&format!("{first}\n{line}\n"), ""));
 }
 
 #[test]
 fn invalid_line_of_a_jepsen_log_is_reported() {
-    for (line, message) in [
-        ("INFO  jepsen.util - 1 :invoke :write", "a value is missing"),
-        ("INFO  jepsen.util - 1 :invoke :write 1 2", "unexpected `2` after the value 1"),
-        (
-            "INFO  jepsen.util - 1 :ok :read 1",
-            "process 1 returns from an operation that it did not invoke",
-        ),
-        (
-            "INFO  jepsen.util - 0 :invoke :write 5\nINFO  jepsen.util - 0 :ok :write 6",
-            "the line returns 6, but process 0 invoked 5",
-        ),
-    ] {
-        let dir = TestDir::new(&format!("{STALE_READ}{line}\n"));
-        assert_eq!(
-            dir.expect_error(&["--model", "register", "history"]),
-            format!("porcupine: history:{}: {message}", 8 + line.lines().count())
-        );
-    }
+    let table = str![[r#"
+INFO  jepsen.util - 1 :invoke :write => a value is missing
+INFO  jepsen.util - 1 :invoke :write 1 2 => unexpected `2` after the value 1
+INFO  jepsen.util - 1 :ok :read 1 => process 1 returns from an operation that it did not invoke
+INFO  jepsen.util - 0 :invoke :write 5\nINFO  jepsen.util - 0 :ok :write 6 => the line returns 6, but process 0 invoked 5
+"#]];
+    assert_table(table, |line| {
+        error_in_last_line(&format!("{STALE_READ}{line}\n"), "--model register")
+    });
 }
 
 /// A failed write has no effect, whatever its value. Unrelated lines are ignored.
@@ -245,11 +189,10 @@ INFO  jepsen.util - 0 :invoke :read nil
 INFO  jepsen.util - 0 :ok :read FOUND
 ";
     for (found, status) in [("1", 0), ("2", 1), ("3", 1)] {
-        let dir = TestDir::new(&log.replace("FOUND", found));
-        let output = dir.run(&["history"]);
-        assert_eq!(output.status.code(), Some(status), "{found}");
-        assert_eq!(utf8(output.stderr), "history: 2 lines are not operations\n");
-        assert!(utf8(output.stdout).contains(": 2 operations, "));
+        let dir = history(log.replace("FOUND", found));
+        assert_eq!(dir.counts("history", status), (2, 1));
+        dir.run("history").assert_stderr(status, &["history: 2 "]);
+        assert_snapshot(&dir.run("history").stderr, str!["history: 2 lines are not operations"]);
     }
 }
 
@@ -271,85 +214,76 @@ fn histories_of_jepsen_are_checked() {
     for (found, status) in [("1", 0), ("5", 0), ("2", 1), ("nil", 1)] {
         let lines = EDN_HISTORY.replace("FOUND", found);
         let tagged = lines.replace('{', "#jepsen.history.Op{");
-        for history in [format!("[{lines}]"), tagged, lines] {
-            let output = TestDir::new(&history).run(&["history"]);
-            assert_eq!(output.status.code(), Some(status), "{history}");
-            assert_eq!(utf8(output.stderr), "history: 1 line is not an operation\n");
+        for text in [format!("[{lines}]"), tagged, lines] {
+            let note = history(text).run("history").exits(status).stderr;
+            assert!(note.starts_with("history: 1 "), "{note}");
+            assert_snapshot(&note, str!["history: 1 line is not an operation"]);
         }
     }
     let read = "{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :value 3, :process 0}";
-    let output = TestDir::new(read).run(&["history"]);
-    assert!(utf8(output.stdout).contains("NOT linearizable"));
-    assert!(utf8(output.stderr).ends_with("if it is the initial value, pass --init 3\n"));
-    assert!(TestDir::new(read).stdout(&["--init", "3", "history"], 0).contains(": linearizable"));
+    history(read).run("history").assert_stderr(1, &[" --init 3\n"]);
+    history(read).check("--init 3 history", 0);
 }
 
 #[test]
 fn invalid_history_of_jepsen_is_reported() {
-    for (history, message) in [
-        ("{:type :invoke, :f :read, :process 0}\n{:type", "2: a `{` has no closing `}`"),
-        ("{:type :ok, :f :read, :process 3}", "1: process 3 returns from an operation that it did"),
-        (
-            "[{:type :invoke, :f :txn, :value [[:r 1 nil]], :process 0}]",
-            "1: unknown operation :txn",
-        ),
-        ("[]", "1: the file has no operations"),
-        (
-            "{:type :invoke, :f :read, :process 0, :time 5}\n\
-             {:type :ok, :f :read, :value 1, :process 0, :time 3}",
-            "2: process 0 returns at 3, before its call at 5",
-        ),
-        ("[{:type :invoke, :f :read, :process 0} 17]", "1: expected a map, found 17"),
-        (
-            "[{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :process 0}\n\
-             {:type :invoke, :f :read, :process 0}\n{:type :invoke, :f :read, :process 0}]",
-            "4: process 0 invokes again before its operation returns",
-        ),
-        ("0 :invoke :write 5\n0 :fail :write 5", " all operations failed, so there is nothing"),
-        ("0 :invoke :read 5\n1 :invoke :write 6", " no operation ends with :ok, so there is"),
-    ] {
-        let error = TestDir::new(history).expect_error(&["history"]);
-        assert!(error.starts_with(&format!("porcupine: history:{message}")), "{error}");
-    }
+    let table = str![[r#"
+{:type :invoke, :f :read, :process 0}\n{:type => a `{` has no closing `}`
+{:type :ok, :f :read, :process 3} => process 3 returns from an operation that it did not invoke
+[{:type :invoke, :f :txn, :value [[:r 1 nil]], :process 0}] => unknown operation :txn: expected :read, :write, :cas, :get, :put or :append
+[] => the file has no operations, so there is nothing to check
+{:type :invoke, :f :read, :process 0, :time 5}\n{:type :ok, :f :read, :value 1, :process 0, :time 3} => process 0 returns at 3, before its call at 5
+{:process 0, :type :invoke, :f :get, :key "k", :value nil, :time 10}\n{:process 0, :type :ok, :f :get, :key "k", :value "", :time 9} => process 0 returns at 9, before its call at 10
+[{:type :invoke, :f :read, :process 0} 17] => expected a map, found 17
+[{:type :invoke, :f :read, :process 0}\n{:type :ok, :f :read, :process 0}\n{:type :invoke, :f :read, :process 0}\n{:type :invoke, :f :read, :process 0}] => process 0 invokes again before its operation returns
+"#]];
+    assert_table(table, |text| error_in_last_line(text, ""));
+}
+
+#[test]
+fn a_history_without_a_result_is_an_error() {
+    let table = str![[r#"
+0 :invoke :write 5\n0 :fail :write 5 => porcupine: history: all operations failed, so there is nothing to check
+0 :invoke :read 5\n1 :invoke :write 6 => porcupine: history: no operation ends with :ok, so there is nothing to check
+\n\nnonsense => porcupine: history:1: the file has no operations, only other lines: expected a history in EDN or JSON, or a log of Jepsen
+"#]];
+    assert_table(table, |text| history(text.replace(r"\n", "\n")).run("history").error());
 }
 
 #[test]
 fn unknown_field_is_an_error_unless_it_is_ignored() {
-    let dir = TestDir::new(&EDN_HISTORY.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
-    let error = dir.expect_error(&["history"]);
-    assert!(error.contains("; unknown fields: :try :zone; "), "{error}");
-    assert!(dir.expect_error(&["--ignore", "try", "history"]).contains("fields: :zone; "));
-    assert!(
-        dir.expect_error(&["--ignore", "key", "history"]).ends_with("this field always matters")
-    );
-    assert_eq!(dir.run(&["--ignore", "try,:zone", "history"]).status.code(), Some(1));
+    let dir = history(EDN_HISTORY.replace("FOUND", "2").replace(":index", ":zone 1 :try"));
+    dir.run("history").assert_stderr(2, &[": :try :zone;"]);
+    dir.run("--ignore try history").assert_stderr(2, &[": :zone;"]);
+    dir.run("--ignore try,:zone history").exits(1);
+    let table = str![[r#"
+history => porcupine: history:1: the field :zone may change the verdict; unknown fields: :try :zone; use :key, :value and :time, or pass --ignore for those that do not matter
+--ignore try history => porcupine: history:1: the field :zone may change the verdict; unknown fields: :zone; use :key, :value and :time, or pass --ignore for those that do not matter
+--ignore key history => porcupine: invalid value 'key' for '--ignore <FIELDS>': this field always matters
+"#]];
+    assert_table(table, |arguments| dir.run(arguments).error());
 }
 
 #[test]
 fn init_hint_needs_a_plausible_initial_value() {
     let operation = |f, value| format!("0 :invoke :{f} {value}\n0 :ok :{f} {value}\n");
-    for (history, advice) in [
-        (operation("read", "0") + &operation("write", "0"), Some("--init 0")),
-        (operation("cas", "[:a :b]"), Some("--init :a")),
-        (operation("get", "\"a\""), Some("--model register --init \"a\"")),
-        (operation("write", "1") + &operation("read", "0"), None),
+    history(operation("write", "1") + &operation("read", "0")).check("history", 1);
+    for (text, advice) in [
+        (operation("read", "0") + &operation("write", "0"), "--init 0"),
+        (operation("cas", "[:a :b]"), "--init :a"),
+        (operation("get", "\"a\""), "--model register --init \"a\""),
     ] {
-        let dir = TestDir::new(&history);
-        let Some(advice) = advice else {
-            dir.stdout(&["history"], 1);
-            continue;
-        };
-        let note = utf8(dir.run(&["history"]).stderr).replace('\'', "");
+        let note = history(&text).run("history").stderr.replace('\'', "");
         assert!(note.ends_with(&format!("pass {advice}\n")), "{note}");
-        dir.stdout(&Vec::from_iter(advice.split(' ').chain(["history"])), 0);
+        history(&text).check(&format!("{advice} history"), 0);
     }
 }
 
 #[test]
 fn init_does_not_apply_to_a_kv_history() {
-    let dir = TestDir::new("0 :invoke :get nil\n0 :ok :get nil");
-    assert!(dir.expect_error(&["--init", "\"a\"", "history"]).contains("--init is for registers"));
-    dir.stdout(&["--init", "\"a\"", "--model", "register", "history"], 1);
+    let dir = history("0 :invoke :get nil\n0 :ok :get nil");
+    assert!(dir.run("--init \"a\" history").error().contains("--init is for registers"));
+    dir.check("--init \"a\" --model register history", 1);
 }
 
 /// Both clients return and call again at time 15. Only each client's own order is enforced.
@@ -363,30 +297,28 @@ fn equal_times_order_only_the_operations_of_one_client() {
     for (found, status) in [("1", 0), ("nil", 1)] {
         let writer = [operation(0, "write", "1", 10), operation(0, "read", found, 15)].concat();
         let reader = [operation(1, "read", "nil", 10), operation(1, "read", "nil", 15)].concat();
-        let dir = TestDir::new(&[writer, reader].concat().concat());
-        dir.stdout(&["--page", "page.html", "history"], status);
+        history([writer, reader].concat().concat()).check("--page page.html history", status);
     }
 }
 
 #[test]
-fn utf16_colours_and_log_prefixes_are_accepted() {
-    let history = EDN_HISTORY.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
-    let lines = history.lines().map(|line| format!("jepsen-1  | 2024-01-31T23:59:59Z {line}\r\n"));
-    let text = format!("\u{feff}{}", String::from_iter(lines));
-    let bytes = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
-    let dir = TestDir::new("");
-    fs::write(dir.path("history"), bytes).expect("the directory is writable");
-    let shown = utf8(dir.run(&["history"]).stdout);
-    assert!(shown.starts_with("history: NOT linearizable: 3 operations, "), "{shown}");
+fn encodings_line_ends_colours_and_log_prefixes_are_accepted() {
+    let text = EDN_HISTORY.replace("FOUND", "2").replace(":ok", "\x1b[32m:ok\x1b[0m");
+    let lines = text.lines().map(|line| format!("jepsen-1  | 2024-01-31T23:59:59Z {line}\r\n"));
+    let log = history(utf16(&format!("\u{feff}{}", String::from_iter(lines))));
+    assert_eq!(log.counts("history", 1).0, 3);
+    let windows = history(format!("\u{feff}{}", STALE_READ.replace('\n', "\r\n")));
+    assert_eq!(windows.counts("history", 1), (4, 1));
+    let one = history("0 :invoke :put \"\"\r0 :ok :put \"\"\r").check("history", 0);
+    assert!(one.contains(" 1 operation, ") && windows.run("history").stderr.is_empty(), "{one}");
 }
 
 #[test]
 fn dash_is_the_standard_input() {
-    let dir = TestDir::new(STALE_READ);
-    let mut command = Command::new(env!("CARGO_BIN_EXE_porcupine"));
-    command.arg("-").stdin(fs::File::open(dir.path("history")).expect("the history exists"));
-    let shown = utf8(command.output().expect("the program starts").stdout);
-    assert!(shown.starts_with("-: NOT linearizable: 4 operations, "), "{shown}");
+    let dir = history(STALE_READ);
+    let output = dir.porcupine("-").stdin(File::open(dir.path("history")).unwrap()).run();
+    output.assert(1, &["-: ", " 4 "]);
+    assert_snapshot(&output.stdout, str!["-: NOT linearizable: 4 operations, [TIME] ms"]);
 }
 
 #[test]
@@ -394,230 +326,166 @@ fn an_ambiguous_history_is_not_decided_and_others_get_their_verdicts() {
     for (first, second, invoked) in
         [("[1 nil]", "[2 5]", "[1 nil]"), ("[[1 1] 2]", "[[1 2] 4]", "nil")]
     {
-        let dir = TestDir::new(&format!(
+        let dir = history(format!(
             "0 :invoke :write {first}\n0 :ok :write {first}\n0 :invoke :write {second}\n\
              0 :ok :write {second}\n0 :invoke :read {invoked}\n0 :ok :read {first}"
         ));
-        dir.stdout(&["--independent", "history"], 0);
-        dir.stdout(&["--one-register", "history"], 1);
-        assert_eq!(dir.run(&["history"]).status.code(), Some(2), "{first}");
-        fs::write(dir.path("good"), "0 :invoke :read nil\n0 :ok :read nil").expect("there is room");
-        fs::write(dir.path("bad"), STALE_READ).expect("there is room");
-        let output = dir.run(&["good", "history", "bad"]);
-        assert_eq!(output.status.code(), Some(1));
-        let table = utf8(output.stdout);
-        assert!(table.ends_with("1 linearizable, 1 NOT linearizable, 1 not decided\n"), "{table}");
-    }
-}
-
-#[test]
-fn a_history_that_is_only_partly_text_is_an_error() {
-    let utf16 = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
-    let write = b"0 :invoke :write 1\n0 :ok :write 1\n".to_vec();
-    let dir = TestDir::new("");
-    for (parts, error) in [
-        ([write.clone(), utf16("0 :invoke :read nil\n0 :ok :read 2\n")], "3: the line has a NUL"),
-        ([b"a.log\0\0ustar  \0".to_vec(), write], "1: the line has a NUL"),
-        ([utf16("\u{feff}0 :invoke :write \"a"), b"\0\xd8\"\0".to_vec()], "not valid UTF-16"),
-    ] {
-        fs::write(dir.path("history"), parts.concat()).expect("there is room");
-        let found = dir.expect_error(&["history"]);
-        assert!(found.contains(error), "{found}");
+        dir.check("--independent history", 0);
+        dir.check("--one-register history", 1);
+        dir.run("history").exits(2);
+        dir.write("good", "0 :invoke :read nil\n0 :ok :read nil");
+        dir.write("bad", STALE_READ);
+        let sums = ": 1 linearizable, 1 NOT linearizable, 1 not decided\n";
+        dir.run("good history bad").assert(1, &[sums]);
     }
 }
 
 #[test]
 fn the_argument_of_a_read_is_never_ignored() {
+    let put = "0 :invoke :put [\"x\" \"a\"]\n0 :ok :put [\"x\" \"a\"]\n";
     for (argument, found) in
         [("\"x\"", "\"a\""), ("\"x\"", "[\"y\" \"x\"]"), ("[\"x\" 1]", "[\"x\" 2]")]
     {
-        let dir = TestDir::new(&format!(
-            "0 :invoke :put [\"x\" \"a\"]\n0 :ok :put [\"x\" \"a\"]\n\
-             0 :invoke :get {argument}\n0 :ok :get {found}"
-        ));
-        let output = dir.run(&["--model", "register", "history"]);
-        assert_eq!(output.status.code(), Some(2), "{found}");
-        assert!(utf8(output.stderr).contains("history:3: this :get has the argument "), "{found}");
+        let dir = history(format!("{put}0 :invoke :get {argument}\n0 :ok :get {found}"));
+        let error = "history:3: this :get has the argument ";
+        dir.run("--model register history").assert_stderr(2, &[error]);
     }
 }
 
 #[test]
 fn a_verdict_does_not_rest_on_guessed_keys() {
-    let history = |invoked: &str, found: &str| {
-        TestDir::new(&format!(
+    let with_read = |invoked: &str, found: &str| {
+        history(format!(
             "0 :invoke :write [1 2]\n0 :ok :write [1 2]\n0 :invoke :write [3 4]\n\
              0 :ok :write [3 4]\n0 :invoke :read {invoked}\n0 :ok :read {found}"
         ))
     };
     // Jepsen's independent registers, and two histories for which both readings agree.
-    history("[1 nil]", "[1 2]").stdout(&["history"], 0);
-    history("nil", "[3 4]").stdout(&["history"], 0);
-    history("nil", "[3 2]").stdout(&["history"], 1);
+    with_read("[1 nil]", "[1 2]").check("history", 0);
+    with_read("nil", "[3 4]").check("history", 0);
+    with_read("nil", "[3 2]").check("history", 1);
     // Knossos copies the result of a read into its call.
     for invoked in ["nil", "[1 2]"] {
-        let dir = history(invoked, "[1 2]");
-        let output = dir.run(&["--json", "--page", "page.html", "history"]);
-        assert_eq!(
-            utf8(output.stderr),
-            "history: the history is linearizable if each value is [key value], but NOT \
-             linearizable if one register holds these pairs: pass --independent or --one-register\n"
-        );
-        assert_eq!(output.status.code(), Some(2));
-        assert!(!utf8(output.stdout).contains("\"ok\""));
-        assert!(!dir.path("page.html").exists());
-        dir.stdout(&["--independent", "history"], 0);
-        dir.stdout(&["--one-register", "history"], 1);
+        let dir = with_read(invoked, "[1 2]");
+        dir.check("--independent history", 0);
+        dir.check("--one-register history", 1);
+        let output = dir.run("--json --page page.html history").exits(2);
+        assert!(!output.stdout.contains("\"ok\"") && !dir.has("page.html"));
+        let snapshot = str![
+            "history: the history is linearizable if each value is [key value], but NOT linearizable if one register holds these pairs: pass --independent or --one-register"
+        ];
+        assert_snapshot(&output.stderr, snapshot);
     }
-    let dir = TestDir::new("0 :invoke :read nil\n0 :ok :read [1 2]");
-    let error = utf8(dir.run(&["--init", "[1 2]", "history"]).stderr);
-    assert!(error.contains("is NOT linearizable if each value is"), "{error}");
-    assert_eq!(
-        dir.expect_error(&["--init", "[", "history"]),
-        "porcupine: --init: `[` is not one value of EDN"
-    );
-}
-
-#[test]
-fn line_that_is_not_utf8_is_reported() {
-    let dir = TestDir::new("");
-    let bytes = [STALE_READ.as_bytes(), b"INFO \xff\n"].concat();
-    fs::write(dir.path("history"), bytes).expect("the directory is writable");
-    assert_eq!(dir.expect_error(&["history"]), "porcupine: history:9: the line is not UTF-8");
+    let dir = history("0 :invoke :read nil\n0 :ok :read [1 2]");
+    let output = dir.porcupine("history --init").arg("[1 2]").run();
+    output.assert_stderr(2, &["is NOT linearizable if each value is"]);
 }
 
 #[test]
 fn message_about_a_long_line_is_short() {
     let line = format!("{{:process {}}}", "9".repeat(1_000_000));
-    assert!(TestDir::new(&line).expect_error(&["history"]).len() < 300);
+    assert!(history(line).run("history").error().len() < 300);
 }
 
-/// Also checks that a file without operations produces no page.
 #[test]
-fn line_ends_and_byte_order_marks_are_accepted() {
-    let windows = TestDir::new(&format!("\u{feff}{}", STALE_READ.replace('\n', "\r\n")));
-    assert!(windows.stdout(&["history"], 1).contains("NOT linearizable: 4 operations, "));
-    let one = TestDir::new("0 :invoke :put \"\"\r0 :ok :put \"\"\r");
-    assert!(one.stdout(&["history"], 0).contains(": linearizable: 1 operation, "));
-
-    for empty in ["", "\u{feff}", " \r\n\n"] {
-        let dir = TestDir::new(empty);
-        for model in [&[][..], &["--model", "kv"], &["--model", "register"]] {
-            let message =
-                "porcupine: history:1: the file has no operations, so there is nothing to check";
-            let arguments = [model, &["--page", "page.html", "history"]].concat();
-            assert_eq!(dir.expect_error(&arguments), message);
+fn a_file_without_operations_is_an_error_and_gets_no_page() {
+    for dir in ["", "\u{feff}", " \r\n\n"].map(history) {
+        for model in ["", "--model kv", "--model register"] {
+            let error = dir.run(&format!("{model} --page page.html history")).error();
+            assert!(!dir.has("page.html"));
+            let snapshot = str![
+                "porcupine: history:1: the file has no operations, so there is nothing to check"
+            ];
+            assert_snapshot(&error, snapshot);
         }
-        assert!(!dir.path("page.html").exists());
-    }
-}
-
-#[test]
-fn unreadable_and_unwritable_files_are_reported() {
-    let dir = TestDir::new(STALE_READ);
-    assert!(dir.expect_error(&["."]).starts_with("porcupine: .: cannot be read: "));
-    let huge = fs::File::create(dir.path("huge")).expect("the directory is writable");
-    huge.set_len(1_000_000_001).expect("a sparse file takes no space");
-    let message = "porcupine: huge: cannot be read: the file is larger than the limit of 1000 MB";
-    assert_eq!(dir.expect_error(&["huge"]), message);
-    for page in [".", "none/page.html"] {
-        let error = dir.expect_error(&["--page", page, "history"]);
-        assert!(error.starts_with(&format!("porcupine: {page}: cannot be written: ")));
     }
 }
 
 #[cfg(unix)]
 #[test]
-fn page_does_not_replace_the_history() {
-    let dir = TestDir::new(STALE_READ);
-    fs::hard_link(dir.path("history"), dir.path("link")).expect("the directory is writable");
-    std::os::unix::fs::symlink("history", dir.path("symlink")).expect("the directory is writable");
-    let replaces = "--page would replace the history: name another file";
-    for (page, message) in [
-        ("./history", replaces),
-        ("link", replaces),
-        ("symlink", "--page is a symbolic link: name the file itself"),
-    ] {
-        assert_eq!(dir.expect_error(&["--page", page, "history"]), format!("porcupine: {message}"));
+fn invalid_arguments_and_files_print_one_line_and_replace_no_history() {
+    let dir = history(STALE_READ);
+    let write = b"0 :invoke :write 1\n0 :ok :write 1\n".as_slice();
+    dir.write("half-utf16", [write, &utf16("0 :invoke :read nil\n0 :ok :read 2\n")].concat());
+    dir.write("tar", [b"a.log\0\0ustar  \0", write].concat());
+    dir.write("bad-utf16", [&utf16("\u{feff}0 :invoke :write \"a")[..], b"\0\xd8\"\0"].concat());
+    dir.write("bad-utf8", [STALE_READ.as_bytes(), b"INFO \xff\n"].concat());
+    File::create(dir.path("huge")).unwrap().set_len(1_000_000_001).unwrap();
+    std::fs::hard_link(dir.path("history"), dir.path("link")).unwrap();
+    std::os::unix::fs::symlink("history", dir.path("symlink")).unwrap();
+    let table = str![[r#"
+=> porcupine: the following required arguments were not provided: <FILES>...; Usage: porcupine <FILES>...
+--model queue history => porcupine: invalid value 'queue' for '--model <MODEL>': expected register or kv
+--timeout -1 history => porcupine: invalid value '-1' for '--timeout <TIME>': expected seconds or a time with units, such as 1.5, 45s or 1m30s
+--init [ history => porcupine: --init: `[` is not one value of EDN
+none => porcupine: none: cannot be read: No such file or directory (os error 2)
+. => porcupine: .: cannot be read: Is a directory (os error 21)
+huge => porcupine: huge: cannot be read: the file is larger than the limit of 1000 MB
+half-utf16 => porcupine: half-utf16:3: the line has a NUL byte: unpack or convert the file to UTF-8
+tar => porcupine: tar:1: the line has a NUL byte: unpack or convert the file to UTF-8
+bad-utf16 => porcupine: bad-utf16: cannot be read: the text is not valid UTF-16
+bad-utf8 => porcupine: bad-utf8:9: the line is not UTF-8
+--page p history history => porcupine: --page shows one history: name one file
+--page . history => porcupine: .: cannot be written: Is a directory (os error 21)
+--page none/page.html history => porcupine: none/page.html: cannot be written: No such file or directory (os error 2)
+--page ./history history => porcupine: --page would replace the history: name another file
+--page link history => porcupine: --page would replace the history: name another file
+--page symlink history => porcupine: --page is a symbolic link: name the file itself
+"#]];
+    assert_table(table, |arguments| dir.run(arguments).error());
+    assert_eq!(dir.read("history"), STALE_READ);
+    for (file, line) in [("half-utf16", 3), ("tar", 1), ("bad-utf8", 9)] {
+        dir.run(file).assert_stderr(2, &[&format!(" {file}:{line}: ")]);
     }
-    assert_eq!(fs::read_to_string(dir.path("history")).expect("the history exists"), STALE_READ);
-}
-
-#[test]
-fn invalid_command_line_prints_one_line() {
-    let dir = TestDir::new(STALE_READ);
-    let model = "porcupine: invalid value 'queue' for '--model <MODEL>': expected register or kv";
-    assert_eq!(dir.expect_error(&["--model", "queue", "history"]), model);
-    assert!(dir.expect_error(&["none"]).starts_with("porcupine: none: cannot be read: "));
-    let two = "porcupine: --page shows one history: name one file";
-    assert_eq!(dir.expect_error(&["--page", "p", "history", "history"]), two);
-    let unknown = TestDir::new("\n\nnonsense");
-    let message = "porcupine: history:1: the file has no operations, only other lines: \
-                   expected a history in EDN or JSON, or a log of Jepsen";
-    assert_eq!(unknown.expect_error(&["history"]), message);
-    let negative = dir.expect_error(&["--timeout", "-1", "history"]);
-    assert!(negative.ends_with(", such as 1.5, 45s or 1m30s"), "{negative}");
-    assert!(dir.expect_error(&[]).contains("<FILES>"), "{}", dir.expect_error(&[]));
-}
-
-#[cfg(target_os = "linux")]
-fn full_disk() -> Stdio {
-    fs::File::options().write(true).open("/dev/full").expect("Linux has /dev/full").into()
-}
-
-#[cfg(target_os = "linux")]
-fn closed_pipe() -> Stdio {
-    std::io::pipe().expect("the system has pipes").1.into()
 }
 
 #[cfg(target_os = "linux")]
 #[test]
 fn full_disk_fails_and_closed_pipe_does_not() {
-    let dir = TestDir::new(STALE_READ);
-    let full = dir.run_to(full_disk(), Stdio::piped(), &["history"]);
-    let error = "porcupine: the output cannot be written: No space left on device (os error 28)\n";
-    assert_eq!(full, (Some(2), error.to_owned()));
-    let closed = dir.run_to(closed_pipe(), Stdio::piped(), &["history"]);
-    assert_eq!(closed, (Some(1), String::new()));
-    for arguments in [["missing"].as_slice(), &["--no-such-option"]] {
-        for stderr in [full_disk(), closed_pipe()] {
-            assert_eq!(dir.run_to(Stdio::null(), stderr, arguments).0, Some(2), "{arguments:?}");
-        }
+    let dir = history(STALE_READ);
+    let closed_pipe = || std::io::pipe().unwrap().1;
+    assert_eq!(dir.porcupine("history").stdout(closed_pipe()).exits(1).stderr, "");
+    for arguments in ["missing", "--no-such-option"] {
+        dir.porcupine(arguments).stderr(common::full_disk()).exits(2);
+        dir.porcupine(arguments).stderr(closed_pipe()).exits(2);
     }
+    let error = dir.porcupine("history").stdout(common::full_disk()).run().error();
+    let snapshot =
+        str!["porcupine: the output cannot be written: No space left on device (os error 28)"];
+    assert_snapshot(&error, snapshot);
 }
 
 #[test]
 fn control_characters_of_the_input_are_escaped() {
-    let dir = TestDir::new("{\"a\x1b[2J\": }\n");
-    let line = dir.expect_error(&["history"]);
+    let dir = history("{\"a\x1b[2J\": }\n");
+    let line = dir.run("history").error();
     assert!(!line.contains(char::is_control), "{line:?}");
-    fs::copy(dir.path("history"), dir.path("h\x1b[2J")).expect("the name is valid");
-    assert!(dir.expect_error(&["h\x1b[2J"]).starts_with("porcupine: h\\x1b[2J:1: "));
+    dir.rename("history", "h\x1b[2J");
+    assert!(dir.run("h\x1b[2J").error().starts_with("porcupine: h\\x1b[2J:1: "));
 }
 
 /// Add to these lines, but never change one: users have them in their scripts.
 #[test]
 fn the_command_lines_of_the_releases_work() {
-    let dir = TestDir::new(STALE_READ);
     for line in [
         "history history",
         "--model register --page page.html history",
         "--full --no-partition --steps 1000 --memory 10 --timeout 60.5 --json history",
         "--init -1 --counts history",
     ] {
-        let output = dir.run(&Vec::from_iter(line.split(' ')));
-        assert_eq!((output.status.code(), utf8(output.stderr)), (Some(1), String::new()), "{line}");
+        history(STALE_READ).check(line, 1);
     }
 }
 
 /// Each file is a `history.edn` from a bundle. The first, of ec1a568, is only the beginning.
 #[test]
 fn the_history_of_a_release_is_read() {
-    for (history, verdict) in [
-        (include_str!("releases/history.edn"), "NOT linearizable: 44 operations in 4 partitions"),
-        (include_str!("releases/5b7197e4.edn"), "NOT linearizable: 2 operations"),
+    for (text, counts) in [
+        (include_str!("releases/history.edn"), (44, 4)),
+        (include_str!("releases/5b7197e4.edn"), (2, 1)),
     ] {
-        let shown = TestDir::new(history).stdout(&["history"], 1);
-        assert!(shown.contains(verdict), "{shown}");
+        history(text).check("history", 1);
+        assert_eq!(history(text).counts("history", 1), counts);
     }
 }
 
@@ -648,10 +516,9 @@ fn history_with_lost_reads(found: &str, pause: usize) -> String {
 fn lost_reads_cost_few_steps() {
     for (found, status) in [("\"a\"", 1), ("\"b\"", 0)] {
         for pause in [0, 1] {
-            let dir = TestDir::new(&history_with_lost_reads(found, pause));
+            let dir = history(history_with_lost_reads(found, pause));
             for option in ["--model=register", "--model=kv", "--no-partition", "--full"] {
-                let output = dir.run(&["--steps=200", option, "history"]);
-                assert_eq!(output.status.code(), Some(status), "{option} {pause}: {output:?}");
+                dir.run(&format!("--steps=200 {option} history")).exits(status);
             }
         }
     }

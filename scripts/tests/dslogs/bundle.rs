@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use tempfile::TempDir;
-
-use crate::{dslogs, error_of, run_with_input, stdout_of, utf8};
+use crate::common::{CommandExt, Folder, assert_snapshot, str};
+use crate::{dslogs, stdout_of};
 
 /// A run in which a leader crashes and its entry is lost.
 const LOG: &str = "\
@@ -34,24 +33,19 @@ const TRACE: &str = r##"{"t":234500100,"thread":1,"server":0,"kind":"start","ind
 {"t":2360010"##;
 
 /// Creates a bundle like that of a failed test, and the link `latest`.
-fn write_bundle(trace: bool) -> TempDir {
-    let out = tempfile::tempdir().expect("the system can create a folder");
-    let folder = out.path().join("lost_2B-0x2a");
-    std::fs::create_dir(&folder).expect("the folder can be created");
+fn write_bundle(trace: bool) -> Folder {
     let about = r#"{"format":1,"package":"raft","test":"a::lost_2B","title":"Test (2B): lost",
         "seed":"0x2a","clock":"virtual","verdict":"failed","message":"one(7) \u001b[2J",
         "place":"a.rs:1:2","thread":"'main' #0","time_s":1.0,"virtual_s":1.0,"hash":"0x1",
         "servers":4,"replay":"LAB_SEED=0x2a cargo test -p raft","files":["log.txt"]}"#;
-    std::fs::write(folder.join("bundle.json"), about).expect("the write succeeds");
-    std::fs::write(folder.join("log.txt"), LOG).expect("the write succeeds");
+    let out = Folder::new(&[("lost_2B-0x2a/bundle.json", about), ("lost_2B-0x2a/log.txt", LOG)]);
     if trace {
-        std::fs::write(folder.join("trace.jsonl"), TRACE).expect("the write succeeds");
+        out.write("lost_2B-0x2a/trace.jsonl", TRACE);
     }
-    let (name, link) = ("lost_2B-0x2a", out.path().join("latest"));
     #[cfg(unix)]
-    std::os::unix::fs::symlink(name, link).expect("the link can be created");
+    std::os::unix::fs::symlink("lost_2B-0x2a", out.path("latest")).unwrap();
     #[cfg(windows)]
-    std::fs::write(link, name).expect("the write succeeds");
+    out.write("latest", "lost_2B-0x2a");
     out
 }
 
@@ -68,37 +62,27 @@ a::lost_2B, seed 0x2a (virtual clock): failed at 1.0000 s in thread 'main' #0
 const FAILURE: &str = "  1.0000s TEST the test fails: one(7) \\x1b[2J\n";
 
 /// Returns the page for a bundle, without its first line, which names the bundle.
-fn bundle_output(args: &[&str]) -> String {
-    let page = stdout_of(args, "");
+fn bundle_output(folder: &Path, args: &[&str]) -> String {
+    let page = stdout_of(&[&[folder.to_str().unwrap()], args].concat(), "");
     let (first, rest) = page.split_once('\n').expect("the page has lines");
     assert!(first.contains("/lost_2B-0x2a, ") && first.ends_with(" old"), "{first}");
     rest.to_owned()
-}
-
-fn path_str(path: &Path) -> &str {
-    path.to_str().expect("the text is UTF-8")
 }
 
 #[test]
 fn a_bundle_is_shown_as_header_and_log() {
     let out = write_bundle(false);
     let log = stdout_of(&["-j", "CMIT"], LOG);
-    for folder in [out.path(), &out.path().join("latest"), &out.path().join("lost_2B-0x2a")] {
-        let expected = format!("{HEADER}{log}{FAILURE}");
-        assert_eq!(bundle_output(&[path_str(folder), "-j", "CMIT"]), expected);
+    for folder in [&out.root, &out.path("latest"), &out.path("lost_2B-0x2a")] {
+        assert_eq!(bundle_output(folder, &["-j", "CMIT"]), format!("{HEADER}{log}{FAILURE}"));
     }
 }
 
 #[test]
 fn latest_is_found_in_the_newest_folder_here() {
-    let here = tempfile::tempdir().expect("the system can create a folder");
-    let mut command = dslogs(&["latest"]);
-    let output = command.current_dir(&here).output().expect("the process ends");
-    assert!(utf8(output.stderr).starts_with("dslogs: latest: cannot be read: "));
-    let out = here.path().join("20240131_235959");
-    std::fs::rename(write_bundle(false).keep(), &out).expect("the folder can be moved");
-    let output = command.output().expect("the process ends");
-    assert!(utf8(output.stdout).contains(HEADER));
+    let (here, out) = (Folder::new(&[]), write_bundle(false));
+    std::fs::rename(&out.root, here.path("20240131_235959")).unwrap();
+    dslogs(&["latest"], "").current_dir(&here.root).run().assert(0, &[HEADER]);
 }
 
 #[test]
@@ -127,10 +111,7 @@ From start to commit: 1.5 ms; to the last apply by S1: 1.7 ms.
     assert_eq!(stdout_of(&["--command", "7"], LOG), expected);
     let rows = stdout_of(&["--command", "7", "-j", "LOG2,CMIT", "--from", "0.9135"], LOG);
     assert!(!rows.contains("saves") && !rows.contains("starts in") && rows.contains("commits"));
-    assert!(
-        rows.contains("S0 and S2 had #7 and never applied it."),
-        "the findings use hidden lines too"
-    );
+    assert!(rows.contains("S0 and S2 had #7 and never"), "the findings use hidden lines too");
 }
 
 #[test]
@@ -157,7 +138,7 @@ S1 had #7 and never applied it.
 From start to commit: 1.5 ms; to the last apply by S0: 1.5 ms.
 "
     );
-    assert_eq!(bundle_output(&[path_str(out.path()), "--command", "7"]), expected);
+    assert_eq!(bundle_output(&out.root, &["--command", "7"]), expected);
 }
 
 /// A student's Raft records no steps, so the trace has only those that the tests record.
@@ -165,10 +146,10 @@ From start to commit: 1.5 ms; to the last apply by S0: 1.5 ms.
 fn the_log_completes_the_trace() {
     let out = write_bundle(true);
     let trace = "{\"t\":914010000,\"thread\":1,\"server\":1,\"kind\":\"apply\",\"index\":7}\n";
-    std::fs::write(out.path().join("latest/trace.jsonl"), trace).expect("the write succeeds");
+    out.write("latest/trace.jsonl", trace);
     let log = LOG.to_owned() + "009139 INFO S2 drops #6..#7, why?\n009141 TIMR S2 waits for #7\n";
-    std::fs::write(out.path().join("latest/log.txt"), log).expect("the write succeeds");
-    let page = bundle_output(&[path_str(out.path()), "--command", "7", "--from", "0.9138"]);
+    out.write("latest/log.txt", log);
+    let page = bundle_output(&out.root, &["--command", "7", "--from", "0.9138"]);
     let expected = "\
 entry #7 on 4 servers; time in s, gap in ms
 
@@ -187,15 +168,16 @@ fn an_entry_in_several_groups_is_followed_in_one() {
     let out = write_bundle(true);
     let names =
         "S0 name=a-0 alive=true\nS1 name=a-1 alive=true\nS2 name=b-0 alive=true\nS3 name=b-1";
-    std::fs::write(out.path().join("latest/servers.txt"), names).expect("the write succeeds");
+    out.write("latest/servers.txt", names);
     let more = "{\"t\":1,\"thread\":1,\"server\":2,\"kind\":\"save\",\"first\":7,\"last\":7}\n";
-    std::fs::write(out.path().join("latest/trace.jsonl"), more.to_owned() + TRACE)
-        .expect("the write succeeds");
-    let args = [path_str(out.path()), "--command", "7"];
-    let error = utf8(crate::run_with_input(&args, "").stderr);
-    let choices = "choose one with --group: a (S0 to S1), b (S2 to S3)\n";
-    assert!(error.ends_with(&format!("several groups have an entry #7; {choices}")), "{error}");
-    let page = bundle_output(&[&args[..], &["--group", "b"]].concat());
+    out.write("latest/trace.jsonl", more.to_owned() + TRACE);
+    let error = dslogs(&["--command", "7"], "").arg(&out.root).run().error();
+    assert!(error.ends_with("--group: a (S0 to S1), b (S2 to S3)"), "{error}");
+    let snapshot = str![
+        "dslogs: [TMP]: several groups have an entry #7; choose one with --group: a (S0 to S1), b (S2 to S3)"
+    ];
+    assert_snapshot(&error, snapshot);
+    let page = bundle_output(&out.root, &["--command", "7", "--group", "b"]);
     let expected = "\
 seed 0x2a (virtual clock)
 entry #7 of b on 2 servers; time in s, gap in ms
@@ -211,14 +193,13 @@ S2 had #7 and never applied it.
 
 #[test]
 fn an_entry_without_events_is_an_error() {
-    for (log, error) in [
-        (LOG, "dslogs: the standard input: no events for entry #70, only for #5 to #8\n"),
-        ("", "dslogs: the standard input: no events for any entry; run the test with VERBOSE=1\n"),
-    ] {
-        let output = crate::run_with_input(&["--command", "70"], log);
-        assert_eq!((output.status.code(), utf8(output.stderr).as_str()), (Some(2), error));
-    }
-    assert!(error_of(&["--command", "7", "-f"]).contains("--follow"));
+    let errors = [LOG, ""].map(|log| dslogs(&["--command", "70"], log).run().error());
+    assert!(errors[0].ends_with("#5 to #8"), "{errors:?}");
+    let snapshot = str![[r#"
+dslogs: the standard input: no events for entry #70, only for #5 to #8
+dslogs: the standard input: no events for any entry; run the test with VERBOSE=1
+"#]];
+    assert_snapshot(&errors.join("\n"), snapshot);
 }
 
 #[test]
@@ -234,13 +215,10 @@ fn the_error_names_the_file_of_a_bundle_that_cannot_be_read() {
         ("servers.txt", &["--command", "7"]),
     ] {
         let out = write_bundle(true);
-        let file = out.path().join("latest").join(name);
         // Nobody can read a folder as a file, not even root.
-        let _ = std::fs::remove_file(&file);
-        std::fs::create_dir(&file).expect("the folder can be created");
-        let output = run_with_input(&[&[path_str(out.path())], args].concat(), "");
-        let error = utf8(output.stderr);
-        assert_eq!(output.status.code(), Some(2), "{error}");
+        let _ = std::fs::remove_file(out.path("latest").join(name));
+        std::fs::create_dir(out.path("latest").join(name)).unwrap();
+        let error = dslogs(args, "").arg(&out.root).exits(2).stderr;
         assert!(error.contains(name) && error.contains("Is a directory"), "{args:?}: {error}");
         assert!(error.contains("cannot be read") && error.lines().count() == 1, "{error}");
     }

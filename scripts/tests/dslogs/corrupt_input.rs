@@ -1,10 +1,10 @@
 //! Property tests: dslogs on logs and bundles that are damaged at random.
 
-use std::fs;
+use std::{assert_matches, fs};
 
 use crate::damage::Random;
 use crate::releases::{BUNDLES, bundle_dir};
-use crate::{LOG, run_with_input, separator};
+use crate::{LOG, dslogs, separator};
 
 #[test]
 fn each_line_of_a_damaged_log_is_shown_once() {
@@ -13,7 +13,7 @@ fn each_line_of_a_damaged_log_is_shown_once() {
         let mut log: Vec<u8> = (0..100).flat_map(|_| random.damage(LOG.as_bytes(), 8)).collect();
         log.push(b'\n');
         let lines = |options: &[&str]| {
-            let output = run_with_input(options, &log);
+            let output = dslogs(options, &log).output().unwrap();
             assert!(output.status.success(), "seed {seed}, {options:?}: {:?}", output.stderr);
             let lines = output.stdout.split_inclusive(|&byte| byte == b'\n');
             lines.filter(|line| line.trim_ascii_end() != separator().as_bytes()).count()
@@ -39,12 +39,12 @@ fn a_damaged_bundle_is_shown_or_refused_in_one_line() {
         }
         let exports = ["perfetto", "shiviz", "otlp-json", "timeline"].map(|it| ["--export", it]);
         for [option, value] in exports.into_iter().chain([["-c", "3"], ["--command", "1"]]) {
-            let output = run_with_input(&[copy.path().to_str().unwrap(), option, value], "");
+            let output = dslogs(&[option, value], "").arg(copy.path()).output().unwrap();
             let error = String::from_utf8_lossy(&output.stderr);
             let about_form = ["warning: cannot read ", "warning: no message begins with a server"];
             let lines = error.lines().filter(|line| !about_form.iter().any(|it| line.contains(it)));
             let ended = (output.status.code(), lines.count());
-            assert!(matches!(ended, (Some(0), 0) | (Some(2), 1)), "seed {seed}, {value}: {error}");
+            assert_matches!(ended, (Some(0), 0) | (Some(2), 1), "seed {seed}, {value}: {error}");
             shown += usize::from(output.status.success());
         }
     }

@@ -2,14 +2,11 @@
 
 use std::io::{Seek, Write};
 
-use crate::{ALL_HIDDEN, LOG, RunningChild, run_with_input, stdout_of, utf8};
+use crate::common::utf16;
+use crate::{RunningChild, stdout_of, warnings};
 
 const LINES: &str =
     "000120 TIMR S0 resets its timer\n000200 TEST start\n004305 CMIT S2 commits #1\n";
-
-fn utf16(text: &str) -> Vec<u8> {
-    text.encode_utf16().flat_map(u16::to_le_bytes).collect()
-}
 
 #[test]
 fn filters_apply_to_saved_logs() {
@@ -32,15 +29,10 @@ fn filters_apply_to_saved_logs() {
 
 #[test]
 fn a_log_without_debug_lines_gets_a_hint() {
-    for filter in [["-j", "VOTE"], ["-i", "TIMR"], ["--to", "1"], ["-c", "3"]] {
-        let warning = utf8(run_with_input(&filter, "12:00 VOTE S1 votes\n").stderr);
-        assert!(
-            warning.starts_with("dslogs: warning: no line") && warning.contains("2>&1"),
-            "{warning}"
-        );
+    for filter in ["-j VOTE", "-i TIMR", "--to 1", "-c 3"] {
+        let hint = warnings(filter, "12:00 VOTE S1 votes\n");
+        assert!(hint.starts_with("dslogs: warning: no line") && hint.contains("2>&1"), "{hint}");
     }
-    let warning = utf8(run_with_input(&["-j", "SNAP"], LOG).stderr);
-    assert_eq!(warning, ALL_HIDDEN);
 }
 
 #[test]

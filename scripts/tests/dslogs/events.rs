@@ -5,18 +5,16 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use crate::common::repo_root;
+
 /// Each event as a row of a table, with the files that declare it.
 type Rows = BTreeMap<String, Vec<PathBuf>>;
-
-fn root() -> &'static Path {
-    Path::new(env!("CARGO_MANIFEST_DIR")).parent().expect("the crate is in the workspace")
-}
 
 /// Collects the Rust files of the workspace that may declare events, as paths relative
 /// to the root. Skips labrt's tests, because the events that they declare are in no
 /// bundle.
 fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
-    let path = root().join(folder);
+    let path = repo_root().join(folder);
     for entry in fs::read_dir(&path).unwrap_or_else(|error| panic!("{path:?}: {error}")) {
         let entry = entry.expect("the entry is readable");
         let name = entry.file_name().into_string().expect("the name is UTF-8");
@@ -36,7 +34,7 @@ fn collect_sources(folder: &Path, files: &mut Vec<PathBuf>) {
 
 /// Adds the rows for the events that a file declares outside its unit tests.
 fn read_declarations(file: &Path, rows: &mut Rows) {
-    let text = fs::read_to_string(root().join(file)).expect("the source file is readable");
+    let text = fs::read_to_string(repo_root().join(file)).expect("the source file is readable");
     let text = text.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
     let mut lines = text.lines();
     while let Some(line) = lines.next() {

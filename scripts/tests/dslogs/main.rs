@@ -1,18 +1,23 @@
 //! Tests `dslogs` as a process with arguments, pipes and files.
 
 mod bundle;
+#[path = "../common/mod.rs"]
+mod common;
 mod corrupt_input;
 #[path = "../../../kit/porcupine/tests/support/damage.rs"]
 mod damage;
 mod encodings;
 mod events;
 mod releases;
+mod screen;
+#[cfg(unix)]
+#[path = "../common/terminal.rs"]
 mod terminal;
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, Write};
-use std::path::Path;
-use std::process::{Child, ChildStdout, Command, Output, Stdio};
+use std::io::{BufRead, BufReader, Seek, Write};
+use std::process::{Child, ChildStdout, Command, Stdio};
+
+use common::{CommandExt, Folder, Output, assert_snapshot, assert_table, str};
 
 /// A run of three servers, as a test prints it.
 const LOG: &str = "\
@@ -28,55 +33,28 @@ Test (2A): initial election ...
   ... Passed --   3.1  3   48    2750    0
 ";
 
-/// The warnings for a filter that hides all debug lines of [`LOG`].
-const ALL_HIDDEN: &str = "\
-dslogs: warning: the filter hides all debug lines
-dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
-";
-
 /// Returns the command dslogs, without the user's terminal and settings.
-fn dslogs(args: &[&str]) -> Command {
+fn dslogs(args: &[&str], input: impl AsRef<[u8]>) -> Command {
+    let mut file = tempfile::tempfile().unwrap();
+    file.write_all(input.as_ref()).and_then(|()| file.rewind()).unwrap();
     let mut command = Command::new(env!("CARGO_BIN_EXE_dslogs"));
     command.args(args).env("COLUMNS", "60").env_remove("NO_COLOR");
-    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    command.stdin(file).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }
 
-fn run_with_input(args: &[&str], input: impl AsRef<[u8]>) -> Output {
-    let mut child = dslogs(args).spawn().expect("the process starts");
-    let mut stdin = child.stdin.take().expect("the stream is a pipe");
-    let input = input.as_ref().to_vec();
-    let writer = std::thread::spawn(move || {
-        // The write may fail, because a program that rejects its arguments reads no input.
-        let _ = stdin.write_all(&input);
-    });
-    let output = child.wait_with_output().expect("the process ends");
-    writer.join().expect("the writer does not panic");
-    output
-}
-
 /// Returns what the program prints for a valid input.
+#[track_caller]
 fn stdout_of(args: &[&str], input: impl AsRef<[u8]>) -> String {
-    let output = run_with_input(args, input);
-    let warnings = utf8(output.stderr);
-    assert!(
-        warnings.lines().all(|it| it.starts_with("dslogs: warning: cannot read ")),
-        "{warnings}"
-    );
-    assert_eq!(output.status.code(), Some(0));
-    utf8(output.stdout)
+    let Output { stdout, stderr, .. } = dslogs(args, input).exits(0);
+    assert!(stderr.lines().all(|it| it.starts_with("dslogs: warning: cannot read ")), "{stderr}");
+    stdout
 }
 
-/// Returns the error for wrong arguments.
-fn error_of(args: &[&str]) -> String {
-    let output = run_with_input(args, LOG);
-    assert_eq!(output.status.code(), Some(2), "{args:?}");
-    assert_eq!(utf8(output.stdout), "", "{args:?}");
-    utf8(output.stderr)
-}
-
-fn utf8(bytes: Vec<u8>) -> String {
-    String::from_utf8(bytes).expect("the text is UTF-8")
+/// Returns the warnings for a valid input.
+#[track_caller]
+fn warnings(args: &str, input: &str) -> String {
+    dslogs(&[], input).args(args.split_whitespace()).exits(0).stderr
 }
 
 fn separator() -> String {
@@ -104,10 +82,8 @@ Test (2A): initial election ...
     );
     assert_eq!(stdout_of(&[], LOG), expected);
     assert_eq!(stdout_of(&["--no-color", "-"], LOG), expected);
-
-    let mut file = tempfile::NamedTempFile::new().expect("the system can create a file");
-    file.write_all(LOG.as_bytes()).expect("the write succeeds");
-    assert_eq!(stdout_of(&[file.path().to_str().expect("the text is UTF-8")], ""), expected);
+    let folder = Folder::new(&[("log", LOG)]);
+    assert_eq!(stdout_of(&[folder.path("log").to_str().unwrap()], ""), expected);
 }
 
 #[test]
@@ -173,9 +149,7 @@ fn times_are_given_in_seconds_or_digits() {
     assert_eq!(times(&["--from", "012350"]), ["1.2350", "1.2360"]);
     assert_eq!(times(&["--from", "0.3", "--to", "1.2345"]), ["0.3000", "1.2345"]);
     assert_eq!(times(&["--to", "0.1s"]), ["0.0000"; 3]);
-    let late = run_with_input(&["--from", "5"], LOG);
-    assert!(!utf8(late.stdout).contains("s PERS"));
-    assert_eq!(utf8(late.stderr), ALL_HIDDEN);
+    assert!(!dslogs(&["--from", "5"], LOG).exits(0).stdout.contains("s PERS"));
 }
 
 #[test]
@@ -185,7 +159,7 @@ fn other_lines_are_printed_unchanged() {
         12345 VOTE S1 five digits\n100000 runs have failed\n\x1b[31mred\x1b[0m\n\
         \xff\xfe\x00 no text\nthread 'main' panicked at src/x.rs:1:1:\nno end";
     for args in [&[][..], &["-c", "3"], &["-j", "LEAD"], &["--from", "9", "--time", "-c", "9"]] {
-        let output = run_with_input(args, foreign);
+        let output = dslogs(args, foreign).output().unwrap();
         let expected = [separator().as_bytes(), b"\n", foreign].concat();
         assert_eq!(output.stdout, expected, "{args:?}");
     }
@@ -205,64 +179,64 @@ fn a_log_may_have_topics_of_its_own() {
     assert_eq!(stdout_of(&["-i", "elec"], log), "  0.0100s VOTE S0 asks\n");
     let long = "000100 HEARTBEAT S0 a\n000200 AE S0 b\n";
     assert_eq!(stdout_of(&["-c", "2"], long), "HEARTBEAT S0 a\nAE        S0 b\n");
-    let mistyped = run_with_input(&["-j", "ELEC,VOET,SNAP"], log);
-    assert_eq!(utf8(mistyped.stderr), "dslogs: warning: no line has the topic VOET\n");
+    let warning = warnings("-j ELEC,VOET,SNAP", log);
+    assert!(warning.ends_with(" VOET\n") && !warning.contains("SNAP"), "{warning}");
+    assert_snapshot(&warning, str!["dslogs: warning: no line has the topic VOET"]);
 }
 
 #[test]
 fn filters_and_columns_say_what_they_cannot_read() {
     let log = "000100 INFO p0 starts\n\n000200 [Vote(1)] p1 votes\n000300 [Vote(1)] p2 votes\n";
-    let unread = "dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`\n";
-    let no_server = "dslogs: warning: no message begins with a server, such as `S1`\n";
-    let warnings = |args| utf8(run_with_input(args, log).stderr);
-    assert_eq!(warnings(&[]), "");
-    assert_eq!(warnings(&["-i", "VOTE"]), unread);
-    assert_eq!(warnings(&["--to", "1"]), unread);
-    assert_eq!(warnings(&["-c", "3"]), [no_server, unread].concat());
+    let counts = ["", "-i VOTE", "--to 1", "-c 3"].map(|args| warnings(args, log).lines().count());
+    assert_eq!(counts, [0, 1, 1, 2]);
+    assert!(warnings("--to 1", log).contains(" 2 "), "the empty line does not count");
+    let table = str![[r#"
+-i VOTE => dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
+--to 1 => dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
+-c 3 => dslogs: warning: no message begins with a server, such as `S1`
+    dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
+"#]];
+    assert_table(table, |args| warnings(args, log));
+}
+
+#[test]
+fn a_filter_that_hides_all_debug_lines_gets_a_warning() {
+    let warning = warnings("--from 5", LOG);
+    assert!(warning.lines().count() == 2 && warning == warnings("-j SNAP", LOG), "{warning}");
+    let snapshot = str![[r#"
+dslogs: warning: the filter hides all debug lines
+dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
+"#]];
+    assert_snapshot(&warning, snapshot);
 }
 
 #[test]
 fn wrong_arguments_are_rejected() {
-    assert!(error_of(&["-j", "VOTE,12"]).contains("a topic is one word"));
-    for args in [["-c", "0"], ["-c", "many"], ["--from", "soon"], ["one", "two"]] {
-        error_of(&args);
-    }
-    assert!(error_of(&["--from", "2", "--to", "1"]).contains("--to"));
+    let table = str![[r#"
+-j VOTE,12 => dslogs: invalid value '12' for '--just <TOPICS>': a topic is one word, such as VOTE
+-c 0 => dslogs: invalid value '0' for '--columns <N>': expected a number of servers, 1 to 100
+-c many => dslogs: invalid value 'many' for '--columns <N>': expected a number of servers, 1 to 100
+--from soon => dslogs: invalid value 'soon' for '--from <TIME>': expected seconds such as 1.5, or the six digits at the start of a line
+--from 2 --to 1 => dslogs: --to is earlier than --from: no line can be shown
+--command 7 -f => dslogs: the argument '--command <N>' cannot be used with '--follow'
+one two => dslogs: unexpected argument 'two' found
+missing.log => dslogs: missing.log: cannot be read: No such file or directory (os error 2)
+missing.log --follow => dslogs: missing.log: cannot be read: No such file or directory (os error 2)
+. => dslogs: .: cannot be read: the folder has no bundle: it contains neither bundle.json nor latest
+. --follow => dslogs: .: cannot be read: the folder has no bundle: it contains neither bundle.json nor latest
+latest => dslogs: latest: cannot be read: No such file or directory (os error 2)
+"#]];
+    let empty = Folder::new(&[]);
+    assert_table(table, |it| {
+        dslogs(&[], LOG).args(it.split(' ')).current_dir(&empty.root).run().error()
+    });
 }
 
 #[test]
-fn the_error_names_a_log_that_cannot_be_read() {
-    let folder = tempfile::tempdir().expect("the system can create a folder");
-    let missing = folder.path().join("missing.log");
-    for path in [missing.as_path(), folder.path()] {
-        for args in [&[][..], &["--follow"]] {
-            let path = path.to_str().expect("the text is UTF-8");
-            let message = error_of(&[&[path], args].concat());
-            assert!(message.starts_with(&format!("dslogs: {path}: cannot be read: ")), "{message}");
-            assert_eq!(message.lines().count(), 1, "{message}");
-        }
-    }
-}
-
-#[test]
+#[cfg(target_os = "linux")]
 fn disk_full_on_stdout_is_reported() {
-    let full = Path::new("/dev/full");
-    if !full.exists() {
-        return;
-    }
-    let mut child = dslogs(&[])
-        .stdout(File::create(full).expect("the file opens"))
-        .spawn()
-        .expect("the process starts");
-    child
-        .stdin
-        .take()
-        .expect("the stream is a pipe")
-        .write_all(LOG.as_bytes())
-        .expect("the write succeeds");
-    let output = child.wait_with_output().expect("the process ends");
-    assert_eq!(output.status.code(), Some(2));
-    assert!(utf8(output.stderr).starts_with("dslogs: the output cannot be written: "));
+    let error = dslogs(&[], LOG).stdout(common::full_disk()).run().error();
+    assert!(error.starts_with("dslogs: the output cannot be written: "), "{error}");
 }
 
 /// A running program, whose output is read line by line. Dropping it kills the program.
@@ -273,14 +247,14 @@ struct RunningChild {
 
 impl RunningChild {
     fn start(args: &[&str]) -> RunningChild {
-        let mut child = dslogs(args).spawn().expect("the process starts");
-        let lines = BufReader::new(child.stdout.take().expect("the stream is a pipe"));
+        let mut child = dslogs(args, "").stdin(Stdio::piped()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap());
         RunningChild { child, lines }
     }
 
     fn read_line(&mut self) -> String {
         let mut line = String::new();
-        self.lines.read_line(&mut line).expect("the text is UTF-8");
+        self.lines.read_line(&mut line).unwrap();
         line
     }
 }
@@ -295,13 +269,11 @@ impl Drop for RunningChild {
 #[test]
 fn lines_of_a_pipe_are_shown_immediately() {
     let mut live = RunningChild::start(&["-c", "3"]);
-    let mut stdin = live.child.stdin.take().expect("the stream is a pipe");
+    let mut stdin = live.child.stdin.take().unwrap();
     for peer in 0..3 {
-        stdin
-            .write_all(format!("000001 VOTE S{peer} votes\n00").as_bytes())
-            .expect("the write succeeds");
+        stdin.write_all(format!("000001 VOTE S{peer} votes\n00").as_bytes()).unwrap();
         assert!(live.read_line().ends_with(&format!(" S{peer} votes\n")));
-        stdin.write_all(b"0002 DROP S0 half a line\n").expect("the write succeeds");
+        stdin.write_all(b"0002 DROP S0 half a line\n").unwrap();
         assert_eq!(live.read_line(), "DROP S0 half a line\n");
     }
     drop(stdin);
@@ -310,30 +282,24 @@ fn lines_of_a_pipe_are_shown_immediately() {
 
 #[test]
 fn follow_shows_lines_that_are_added_to_a_file() {
-    let file = tempfile::NamedTempFile::new().expect("the system can create a file");
+    let file = tempfile::NamedTempFile::new().unwrap();
     let mut writer = file.as_file();
-    writer.write_all(b"000001 VOTE S0 votes\n000002 VO").expect("the write succeeds");
-    let mut live =
-        RunningChild::start(&[file.path().to_str().expect("the text is UTF-8"), "--follow"]);
+    writer.write_all(b"000001 VOTE S0 votes\n000002 VO").unwrap();
+    let mut live = RunningChild::start(&[file.path().to_str().unwrap(), "--follow"]);
     assert_eq!(live.read_line(), "  0.0001s VOTE S0 votes\n");
-    writer.write_all(b"TE S1 votes\n").expect("the write succeeds");
+    writer.write_all(b"TE S1 votes\n").unwrap();
     assert_eq!(live.read_line(), "  0.0002s VOTE S1 votes\n");
-    assert!(
-        live.child.try_wait().expect("the process can be polled").is_none(),
-        "dslogs waits for more lines"
-    );
+    assert!(live.child.try_wait().unwrap().is_none(), "dslogs waits for more lines");
 }
 
 #[test]
 fn a_closed_output_pipe_is_not_an_error() {
-    let mut child = dslogs(&[]).spawn().expect("the process starts");
+    let mut child = dslogs(&[], "").stdin(Stdio::piped()).spawn().unwrap();
     drop(child.stdout.take());
-    let mut stdin = child.stdin.take().expect("the stream is a pipe");
+    let mut stdin = child.stdin.take().unwrap();
     // Write the log again and again. When the program has ended, the pipe is closed and
     // the next write fails.
     while stdin.write_all(LOG.as_bytes()).is_ok() {}
     drop(stdin);
-    let output = child.wait_with_output().expect("the process ends");
-    assert_eq!(utf8(output.stderr), "");
-    assert_eq!(output.status.code(), Some(0));
+    assert_eq!(Output::new(child.wait_with_output().unwrap()).exits(0).stderr, "");
 }

@@ -175,7 +175,7 @@ fn each_export_for_otlp_has_its_own_id_and_the_date_of_its_bundle() {
         for span in spans {
             let nanos = span["startTimeUnixNano"].as_str().unwrap().parse().unwrap();
             let age = written.duration_since(UNIX_EPOCH + Duration::from_nanos(nanos)).unwrap();
-            assert!(span["traceId"] == id && age < Duration::from_secs(60), "{bundle}: {span}");
+            assert!(span["traceId"] == id && age < Duration::from_mins(1), "{bundle}: {span}");
         }
     }
 }

@@ -1,20 +1,16 @@
 //! Tests `lab explain` on a fake lab.
 
 use crate::compare::assert_has_fields;
-use crate::support::{ChildOutput, Sandbox};
+use crate::support::{CommandExt, Folder, Output};
 
-fn explain_sandbox() -> Sandbox {
-    let sandbox = Sandbox::new();
-    std::fs::create_dir(sandbox.path("tests")).unwrap();
-    std::fs::write(sandbox.path("tests/rare.rs"), include_str!("lab/shrinking.rs")).unwrap();
-    std::fs::write(sandbox.path("Cargo.toml"), "package.name = 'rare'\n[workspace]\n").unwrap();
-    sandbox
+fn explain_sandbox() -> Folder {
+    let manifest = "package.name = 'rare'\n[workspace]\n";
+    Folder::new(&[("Cargo.toml", manifest), ("tests/rare.rs", include_str!("lab/shrinking.rs"))])
 }
 
-fn run(sandbox: &Sandbox, arguments: &str) -> ChildOutput {
-    let mut command = sandbox.command(env!("CARGO_BIN_EXE_lab"));
-    command.arg("explain").args(arguments.split_whitespace());
-    ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap())
+fn run(sandbox: &Folder, arguments: &str) -> Output {
+    let mut command = sandbox.command(env!("CARGO_BIN_EXE_lab"), &format!("explain {arguments}"));
+    command.env_remove("CARGO_TARGET_DIR").run()
 }
 
 #[test]
@@ -30,7 +26,7 @@ fn the_deadline_stops_every_run() {
     summary_only.assert(0, &["S1 crashes", "time ran out before the log and the trace"]);
     assert!(sandbox.path("kept/one_bundle-0x1/story.json").exists());
     assert_eq!(sandbox.read("kept/latest"), "one_bundle");
-    assert_eq!(std::fs::read_dir(sandbox.path("kept")).unwrap().count(), 2, "no draft is left");
+    assert_eq!(sandbox.names("kept").len(), 2, "no draft is left");
 }
 
 #[test]
@@ -67,27 +63,20 @@ fn the_search_does_not_switch_to_a_different_bug() {
 
 #[test]
 fn the_name_of_a_test_in_two_packages_is_refused() {
-    let sandbox = Sandbox::new();
-    std::fs::write(sandbox.path("Cargo.toml"), "workspace.members = ['one', 'two']\n").unwrap();
+    let sandbox = Folder::new(&[("Cargo.toml", "workspace.members = ['one', 'two']\n")]);
     for package in ["one", "two"] {
-        let write = |file, text| std::fs::write(sandbox.path(&format!("{package}/{file}")), text);
-        std::fs::create_dir_all(sandbox.path(&format!("{package}/tests"))).unwrap();
-        write("Cargo.toml", format!("package.name = '{package}'\n")).unwrap();
-        write("tests/walk.rs", "#[test]\nfn walk_X() {}\n".to_owned()).unwrap();
+        sandbox.write(&format!("{package}/Cargo.toml"), format!("package.name = '{package}'\n"));
+        sandbox.write(&format!("{package}/tests/walk.rs"), "#[test]\nfn walk_X() {}\n");
     }
-    let refused = run(&sandbox, "walk_X");
-    for part in ["several labs have a test walk_X", "choose from one:walk_X, two:walk_X\n"] {
-        assert!(refused.stderr.contains(part), "{refused:?}");
-    }
+    let parts = ["several labs have a test walk_X", "choose from one:walk_X, two:walk_X\n"];
+    run(&sandbox, "walk_X").assert_stderr(2, &parts);
 }
 
 #[test]
 fn a_replay_that_times_out_leaves_the_first_report_and_no_draft() {
     let sandbox = explain_sandbox();
     let mut command = sandbox.bare_command("slow_replay -n 1 --timeout 3 -o kept");
-    let output = ChildOutput::new(command.env_remove("CARGO_TARGET_DIR").output().unwrap());
-    output.assert(1, &["this is the first run's log"]);
-    let kept = Vec::from_iter(std::fs::read_dir(sandbox.path("kept")).unwrap().flatten());
-    assert_eq!(kept.len(), 1, "{kept:?}");
-    assert!(std::fs::read_to_string(kept[0].path()).unwrap().contains("500× S0 → S1"));
+    command.env_remove("CARGO_TARGET_DIR").run().assert(1, &["this is the first run's log"]);
+    let [kept] = sandbox.names("kept").try_into().unwrap();
+    assert!(sandbox.read(&format!("kept/{kept}")).contains("500× S0 → S1"));
 }

@@ -3,11 +3,12 @@
 use std::io::{BufRead, BufReader};
 use std::process::Stdio;
 
-use crate::support::{ChildOutput, Sandbox, failed_seeds};
+use crate::common::{self, assert_snapshot, str};
+use crate::support::{CommandExt, Folder, dstest, failed_seeds};
 
 #[test]
 fn junit_has_a_case_per_test() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     sandbox.run("-n 10 --seed-start 0 2A fails_2B --junit out.xml").assert(1, &[]);
     let xml = sandbox.read("out.xml");
     assert!(xml.contains("tests=\"3\" skipped=\"0\" errors=\"0\" failures=\"1\""), "{xml}");
@@ -16,11 +17,11 @@ fn junit_has_a_case_per_test() {
 
 #[test]
 fn undecided_checks_are_named_after_a_batch_and_after_a_merge() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let batch = sandbox.run("-n 3 gives_up_2026 passes_2A --json 1.json --junit 1.xml");
     sandbox.run("-n 3 gives_up_2026 passes_2A --json 2.json");
-    let merged = sandbox.bare_command("merge 1.json 2.json --junit 2.xml").output().unwrap();
-    for (output, file, count) in [(batch, "1.xml", "3"), (ChildOutput::new(merged), "2.xml", "6")] {
+    let merged = sandbox.merge("1.json 2.json --junit 2.xml");
+    for (output, file, count) in [(batch, "1.xml", "3"), (merged, "2.xml", "6")] {
         let note = format!("{count} checks could not be decided");
         output.assert(0, &["Time", "Undecided", &note]);
         assert_eq!([output.row("gives_up_2026")[4], output.row("passes_2A")[4]], [count, "0"]);
@@ -31,27 +32,18 @@ fn undecided_checks_are_named_after_a_batch_and_after_a_merge() {
 
 #[test]
 fn runs_with_a_warning_are_counted_after_a_batch_and_after_a_merge() {
-    let sandbox = Sandbox::new();
-    let run = |arguments| {
-        ChildOutput::new(sandbox.dstest(arguments).env("HAS_WARNINGS", "1").output().unwrap())
-    };
+    let sandbox = Folder::new(&[]);
+    let run = |arguments| sandbox.dstest(arguments).env("HAS_WARNINGS", "1").run();
     let batch = run("-n 20 --seed-start 1 passes_2A --json 1.json");
     run("-n 10 --seed-start 21 passes_2A --json 2.json");
-    let merged = sandbox.bare_command("merge 2.json 1.json --junit 1.xml").output().unwrap();
-    for (output, rules, others) in [(batch, 2, 17), (ChildOutput::new(merged), 3, 26)] {
-        output.assert(
-            0,
-            &[
-                "0 failed",
-                &format!(
-                    "warning: {rules} runs passed with a broken rule\n    seed 0x8: wrong step 8\n"
-                ),
-                "\n    LAB_SEED=0x8 cargo test ",
-                &format!(
-                    "warning: {others} runs passed with a warning\n    seed 0x2: wrong step 2\n"
-                ),
-            ],
+    let merged = sandbox.merge("2.json 1.json --junit 1.xml");
+    for (output, rules, others) in [(batch, 2, 17), (merged, 3, 26)] {
+        let rule = format!(
+            "warning: {rules} runs passed with a broken rule\n    seed 0x8: wrong step 8\n"
         );
+        let other =
+            format!("warning: {others} runs passed with a warning\n    seed 0x2: wrong step 2\n");
+        output.assert(0, &["0 failed", &rule, "\n    LAB_SEED=0x8 cargo test ", &other]);
         assert_eq!(output.row("passes_2A")[4], (rules + others).to_string());
     }
     assert!(sandbox.read("1.xml").contains(r#"<property name="warnings" value="29""#));
@@ -59,9 +51,7 @@ fn runs_with_a_warning_are_counted_after_a_batch_and_after_a_merge() {
 
 #[test]
 fn an_unwritable_folder_loses_only_the_logs() {
-    let sandbox = Sandbox::new();
-    std::fs::write(sandbox.path("out"), "no folder").unwrap();
-    let output = sandbox.run("-n 10 --seed-start 0 fails_2B");
+    let output = Folder::new(&[("out", "no folder")]).run("-n 10 --seed-start 0 fails_2B");
     output.assert(1, &["Failed test fails_2B - no log: out/fails_2B_", " cannot be written: "]);
     output.assert(1, &["seed 0x7: LAB_SEED=0x7 cargo test", "10 runs, 1 failed"]);
 }
@@ -69,7 +59,7 @@ fn an_unwritable_folder_loses_only_the_logs() {
 #[test]
 #[cfg(target_os = "linux")] // The test needs /dev/full.
 fn a_full_disk_loses_only_the_logs() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     std::fs::create_dir(sandbox.path("out")).unwrap();
     std::os::unix::fs::symlink("/dev/full", sandbox.path("out/fails_2B_3.log")).unwrap();
     let output = sandbox.run("-n 5 --seed-start 5 -p 1 fails_2B");
@@ -80,65 +70,55 @@ fn a_full_disk_loses_only_the_logs() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_temporary_folder_without_space_fails_no_test() {
-    let sandbox = Sandbox::new();
-    let mut command = sandbox.dstest("-n 3 fills_its_folder");
-    let output = ChildOutput::new(command.env("TMPDIR", sandbox.folder.path()).output().unwrap());
+    let sandbox = Folder::new(&[]);
+    let output = sandbox.dstest("-n 3 fills_its_folder").env("TMPDIR", &sandbox.root).run();
     output.assert(2, &["0 runs, 0 failed"]);
-    let error = format!("{} cannot be written: No space left", sandbox.folder.path().display());
-    assert!(output.stderr.contains(&error), "{output:#?}");
+    let error = format!("{} cannot be written: No space left", sandbox.root.display());
+    output.assert_stderr(2, &[&error]);
 }
 
 #[test]
 fn a_folder_in_use_is_rejected_before_the_build() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let mut command = sandbox.dstest("-n 1000000 takes_its_time_2A");
     // Put temporary files into the sandbox: the killed process does not remove them.
-    command.env("TMPDIR", sandbox.folder.path()).stdout(Stdio::null()).stderr(Stdio::piped());
+    command.env("TMPDIR", &sandbox.root).stdout(Stdio::null()).stderr(Stdio::piped());
     let mut first = command.spawn().unwrap();
     let mut lines = BufReader::new(first.stderr.take().unwrap()).lines().map(Result::unwrap);
     assert!(lines.any(|line| line.starts_with("1 test x 1,000,000 runs")), "the batch begins");
-    let output = sandbox.run("-n 1 no_such_test");
-    output.assert(2, &[]);
-    let error = "error: out is in use by another dstest; choose another folder with -o\n";
-    assert_eq!(output.stderr, error);
+    let error = sandbox.run("-n 1 no_such_test").error();
     first.kill().unwrap();
     first.wait().unwrap();
     sandbox.run("-n 1 passes_2A").assert(0, &["1 run, 0 failed"]);
-    assert_eq!(sandbox.output_files(), [] as [&str; 0]);
+    assert_eq!(sandbox.names("out"), [] as [&str; 0]);
+    let snapshot = str!["error: out is in use by another dstest; choose another folder with -o"];
+    assert_snapshot(&error, snapshot);
 }
 
 #[test]
 fn an_unwritable_result_file_is_reported_before_the_batch() {
-    let sandbox = Sandbox::new();
-    let output = sandbox.run("-n 10 passes_2A --json missing/out.json");
-    output.assert(2, &[]);
-    assert!(output.stderr.contains("missing/out.json cannot be written: "), "{output:#?}");
+    let output = dstest("-n 10 passes_2A --json missing/out.json");
+    output.assert_stderr(2, &["missing/out.json cannot be written: "]);
 }
 
 #[test]
 fn shards_are_merged() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let whole = "-n 40 --seed-start 0 fails_2B";
     for shard in 1..=3 {
-        let arguments = format!("{whole} --shard {shard}/3 --json {shard}.json");
-        sandbox.run(&arguments).assert(1, &[]);
+        sandbox.run(&format!("{whole} --shard {shard}/3 --json {shard}.json")).exits(1);
     }
     // The `>` of Windows PowerShell saves a file in UTF-16.
-    let text = format!("\u{feff}{}", sandbox.read("2.json"));
-    let utf16 = Vec::from_iter(text.encode_utf16().flat_map(u16::to_le_bytes));
-    std::fs::write(sandbox.path("2.json"), utf16).unwrap();
-    let files = "merge 1.json 2.json 3.json --json all.json";
-    let output = ChildOutput::new(sandbox.bare_command(files).output().unwrap());
+    sandbox.write("2.json", common::utf16(&format!("\u{feff}{}", sandbox.read("2.json"))));
+    let output = sandbox.merge("1.json 2.json 3.json --json all.json");
     output.assert(1, &["40 runs, 4 failed", "4x server 7 is lost"]);
     assert_eq!(failed_seeds(&sandbox.json("all.json")), [7, 17, 27, 37]);
-    let output = ChildOutput::new(sandbox.bare_command("merge missing.json").output().unwrap());
-    output.assert(2, &[]);
-    assert!(output.stderr.contains("missing.json: No such file"), "{output:#?}");
+    sandbox.merge("missing.json").assert_stderr(2, &["missing.json: No such file"]);
 }
 
 #[test]
 fn merge_counts_no_run_twice() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     for (file, seeds) in [
         ("a", "-n 10 --seed-start 0"),
         ("again", "-n 10 --seed-start 0"),
@@ -149,9 +129,7 @@ fn merge_counts_no_run_twice() {
     ] {
         sandbox.run(&format!("{seeds} fails_2B --json {file}")).assert(1, &[]);
     }
-    std::fs::write(sandbox.path("old"), include_str!("../releases/ec1a568/results.json")).unwrap();
-    let merge =
-        |files| ChildOutput::new(sandbox.bare_command(&format!("merge {files}")).output().unwrap());
+    sandbox.write("old", include_str!("../releases/ec1a568/results.json"));
     for (files, summary) in [
         ("a a", "10 runs, 1 failed"),
         ("a again", "10 runs, 1 failed"),
@@ -161,18 +139,17 @@ fn merge_counts_no_run_twice() {
         ("real real-again real --json both", "4 runs, 2 failed"),
         ("real both", "4 runs, 2 failed"),
     ] {
-        let output = merge(files);
+        let output = sandbox.merge(files);
         output.assert(1, &[summary]);
         assert!(output.stderr.contains("each counts once"), "{files}: {output:#?}");
     }
-    let partly = merge("a across");
-    partly.assert(2, &[]);
-    assert!(partly.stderr.contains("across: an earlier file has some of its runs"), "{partly:#?}");
+    let partly = sandbox.merge("a across");
+    partly.assert_stderr(2, &["across: an earlier file has some of its runs"]);
 }
 
 #[test]
 fn a_closed_pipe_does_not_end_the_batch() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let mut command = sandbox.dstest("-n 20 --seed-start 0 fails_2B --json out.json");
     let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
     drop(child.stdout.take());
@@ -183,23 +160,19 @@ fn a_closed_pipe_does_not_end_the_batch() {
 #[cfg(target_os = "linux")]
 #[test]
 fn disk_full_on_stdout_is_reported_after_the_batch() {
-    let sandbox = Sandbox::new();
-    let full = || std::fs::File::options().write(true).open("/dev/full").unwrap();
-    let mut command = sandbox.dstest("-n 2 passes_2A --json out.json");
-    let output = ChildOutput::new(command.stdout(full()).stderr(Stdio::piped()).output().unwrap());
-    output.assert(2, &[]);
+    let sandbox = Folder::new(&[]);
+    let output =
+        sandbox.dstest("-n 2 passes_2A --json out.json").stdout(common::full_disk()).exits(2);
     let error = "error: the output cannot be written: No space left on device (os error 28)\n";
     assert!(output.stderr.ends_with(error), "{output:#?}");
     assert_eq!(sandbox.json("out.json")["tests"][0]["runs"], 2);
-    // If the disk of the standard error is full, only the lines for the standard
-    // error are lost.
-    let mut command = sandbox.dstest("-n 2 passes_2A");
-    assert_eq!(command.stdout(Stdio::null()).stderr(full()).status().unwrap().code(), Some(0));
+    // A full disk for stderr loses only those lines.
+    sandbox.dstest("-n 2 passes_2A").stderr(common::full_disk()).exits(0);
 }
 
 #[test]
 fn a_smaller_batch_leaves_a_backup_of_the_results() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     for runs in [2, 5, 1] {
         sandbox.run(&format!("-n {runs} passes_2A --json out.json")).assert(0, &[]);
     }
@@ -210,13 +183,13 @@ fn a_smaller_batch_leaves_a_backup_of_the_results() {
 
 #[test]
 fn other_tests_or_an_added_field_leave_a_backup() {
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let files = "-n 1 --json out.json --junit out.xml";
     sandbox.run(&format!("passes_2A {files}")).assert(0, &[]);
     let output = sandbox.run(&format!("gives_up_2026 {files}"));
     assert_eq!(output.stderr.matches("passes_2A: out.").count(), 2, "{output:#?}");
     let edited = sandbox.read("out.json").replacen('{', "{\"machine\": \"laptop\",", 1);
-    std::fs::write(sandbox.path("out.json"), &edited).unwrap();
+    sandbox.write("out.json", &edited);
     sandbox.run(&format!("gives_up_2026 {files}")).assert(0, &[]);
     assert_eq!(sandbox.read("out.json.~2~"), edited);
     assert!(!sandbox.path("out.xml.~2~").exists());

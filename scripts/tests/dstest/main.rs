@@ -6,6 +6,8 @@
 
 #![cfg(unix)]
 
+#[path = "../common/mod.rs"]
+mod common;
 #[path = "../releases/compare.rs"]
 mod compare;
 mod explain;
@@ -15,6 +17,8 @@ mod outcomes;
 mod projects;
 mod releases;
 mod root;
+mod screen;
 mod support;
+#[path = "../common/terminal.rs"]
 mod terminal;
 mod test_mr;

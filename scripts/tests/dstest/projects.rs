@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-use crate::support::{ChildOutput, Sandbox, write_if_changed};
+use crate::support::{CommandExt, Folder, Output, write_if_changed};
 
 const MANIFEST: &str = r#"
 [package]
@@ -90,13 +90,12 @@ fn project() -> &'static Path {
     })
 }
 
-fn run(command: &mut Command) -> ChildOutput {
-    command.current_dir(project()).env("CARGO_TARGET_DIR", project().join("target"));
-    ChildOutput::new(command.output().unwrap())
+fn run(command: &mut Command) -> Output {
+    command.current_dir(project()).env("CARGO_TARGET_DIR", project().join("target")).run()
 }
 
-fn dstest(arguments: &str) -> ChildOutput {
-    let sandbox = Sandbox::new();
+fn dstest(arguments: &str) -> Output {
+    let sandbox = Folder::new(&[]);
     run(sandbox.bare_command(arguments).arg("-o").arg(sandbox.path("out")))
 }
 
@@ -124,8 +123,7 @@ fn each_failure_has_its_message_and_a_command_that_repeats_it() {
 #[test]
 fn a_batch_without_tests_does_not_pass() {
     let output = dstest("soak");
-    output.assert(2, &[]);
-    assert!(output.stderr.contains("no test is left to run; ignored: soak"), "{output:#?}");
+    output.assert_stderr(2, &["no test is left to run; ignored: soak"]);
     dstest("-n 1 --seed-start 0 --ignored all").assert(0, &["1 run, 0 failed"]);
 }
 
@@ -158,8 +156,8 @@ fn each_lab_has_the_features_of_its_own_cargo_test() {
         ("kvraft/tests/kvraft.rs", &test(true)),
     ];
     write_if_changed(&folder, &files);
-    let sandbox = Sandbox::new();
+    let sandbox = Folder::new(&[]);
     let mut dstest = sandbox.bare_command("-n 1 same_X --manifest-path");
     dstest.arg(folder.join("Cargo.toml")).env("CARGO_TARGET_DIR", folder.join("target"));
-    ChildOutput::new(dstest.output().unwrap()).assert(0, &["2 runs, 0 failed"]);
+    dstest.run().assert(0, &["2 runs, 0 failed"]);
 }

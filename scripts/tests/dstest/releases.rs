@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::compare::assert_kept;
-use crate::support::{ChildOutput, Sandbox};
+use crate::support::{CommandExt, Folder};
 
 #[test]
 fn results_are_merged_without_loss() {
@@ -13,10 +13,8 @@ fn results_are_merged_without_loss() {
         (include_str!("../releases/9c8ef891/results.json"), "1 run passed with a broken rule"),
         (include_str!("../releases/ac362291/results.json"), "4 runs, 4 failed"),
     ] {
-        let sandbox = Sandbox::new();
-        std::fs::write(sandbox.path("old.json"), stored).unwrap();
-        let output = sandbox.bare_command("merge old.json --json new.json").output().unwrap();
-        ChildOutput::new(output).assert(sum.ends_with("failed").into(), &[sum]);
+        let sandbox = Folder::new(&[("old.json", stored)]);
+        sandbox.merge("old.json --json new.json").assert(sum.ends_with("failed").into(), &[sum]);
         assert_kept(&serde_json::from_str(stored).unwrap(), &sandbox.json("new.json"), "results");
     }
 }
@@ -42,10 +40,9 @@ fn reports_of_earlier_releases_are_read() {
     ];
     for line in reports.into_iter().flat_map(|report| report.split_inclusive('\n')) {
         let stored: Value = serde_json::from_str(line).unwrap();
-        let sandbox = Sandbox::new();
+        let sandbox = Folder::new(&[]);
         let mut command = sandbox.dstest("-n 1 passes_2A --json out.json");
-        let output = ChildOutput::new(command.env("STORED_LINE", line).output().unwrap());
-        output.assert((stored["verdict"] == "failed").into(), &[]);
+        command.env("STORED_LINE", line).exits((stored["verdict"] == "failed").into());
         let test = &sandbox.json("out.json")["tests"][0];
         for (field, figure) in [("virtual_s", "virtual_s"), ("cpu_s", "time_s"), ("rpcs", "rpcs")] {
             assert_kept(&stored[field], &test[figure]["mean"], field);

@@ -3,11 +3,11 @@
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
-use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use serde_json::{Value, json};
-use tempfile::TempDir;
+
+use crate::common::{CommandExt, Folder};
 
 /// A script of `lab search`, with a comment of the student.
 const FOUND_SCRIPT: &str = "# left: secret value
@@ -15,25 +15,17 @@ servers 3 # a <b>caption
 allow refusals # correct code may be unable to follow the lines
 ";
 
-fn fake_lab() -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    for (name, text) in [
+fn fake_lab() -> Folder {
+    Folder::new(&[
         ("Cargo.toml", "[package]\nname = \"raft\"\nedition = \"2024\"\n[workspace]\n"),
         ("tests/raft.rs", include_str!("web/player.rs")),
         ("a.scenario", FOUND_SCRIPT),
-    ] {
-        let path = folder.path().join(name);
-        fs::create_dir_all(path.parent().unwrap()).unwrap();
-        fs::write(path, text).unwrap();
-    }
-    folder
+    ])
 }
 
-fn play(root: &Path, arguments: &[&str]) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_lab"));
-    command.args(["play", "raft"]).args(arguments).current_dir(root);
-    command.env("SCRIPTS_WORKSPACE", root).env("CARGO_TARGET_DIR", root.join("target"));
-    command.env("TMPDIR", root);
+fn play(lab: &Folder, arguments: &str) -> Command {
+    let mut command = lab.lab(&format!("play raft {arguments}"));
+    command.env("TMPDIR", &lab.root);
     command
 }
 
@@ -44,8 +36,8 @@ struct Server {
 }
 
 impl Server {
-    fn start(root: &Path) -> Self {
-        let mut command = play(root, &["--web"]);
+    fn start(lab: &Folder) -> Self {
+        let mut command = play(lab, "--web");
         let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn().unwrap();
         let mut line = String::new();
         BufReader::new(child.stdout.as_mut().unwrap()).read_line(&mut line).unwrap();
@@ -99,7 +91,7 @@ fn click(line: &str) -> Value {
 #[test]
 fn the_server_answers_only_local_requests_within_its_limits() {
     let lab = fake_lab();
-    let server = Server::start(lab.path());
+    let server = Server::start(&lab);
     assert!(server.address.starts_with("127.0.0.1:"), "{}", server.address);
     for (start, headers, status) in [
         ("GET PATH", "Host: localhost:9999", 200),
@@ -120,7 +112,7 @@ fn the_server_answers_only_local_requests_within_its_limits() {
         assert_eq!(response[9..12], status.to_string(), "{start} {headers:.80}");
     }
 
-    let second = Server::start(lab.path());
+    let second = Server::start(&lab);
     assert_ne!(second.path, server.path);
     let mut idle = Vec::from_iter((0..32).map(|_| second.send("")));
     let response = read(second.send("GET PATH HTTP/1.1\r\nHost: localhost\r\n\r\n"));
@@ -131,16 +123,15 @@ fn the_server_answers_only_local_requests_within_its_limits() {
 #[test]
 fn a_click_gets_the_compile_errors_and_after_a_rebuild_its_frames() {
     let lab = fake_lab();
-    let source = lab.path().join("tests/raft.rs");
-    let code = fs::read_to_string(&source).unwrap();
-    fs::write(&source, format!("{code}const A: u8 = missing;")).unwrap();
-    let server = Server::start(lab.path());
+    let code = lab.read("tests/raft.rs");
+    lab.write("tests/raft.rs", format!("{code}const A: u8 = missing;"));
+    let server = Server::start(&lab);
     for request in [click("show"), json!("rebuild")] {
         let errors = server.ask(request)["compile_errors"].to_string();
         assert!(errors.contains("cannot find value `missing`"), "{errors}");
     }
 
-    fs::write(&source, &code).unwrap();
+    lab.write("tests/raft.rs", &code);
     assert_eq!(server.ask(json!("rebuild")), json!({ "compile_errors": "" }));
     let answer = server.ask(click("show"));
     let frame = json!({ "field": "secret field", "value": "</script><!--" });
@@ -148,7 +139,7 @@ fn a_click_gets_the_compile_errors_and_after_a_rebuild_its_frames() {
     assert_eq!(answer["details"]["seed"], u64::MAX.to_string());
     assert_eq!(server.ask(click("typo"))["error"], "Line 2: not a command");
 
-    fs::write(&source, code + "}").unwrap();
+    lab.write("tests/raft.rs", code + "}");
     server.ask(json!("rebuild"));
     assert!(server.ask(click("show"))["compile_errors"].is_string(), "the old code has run");
 }
@@ -156,12 +147,12 @@ fn a_click_gets_the_compile_errors_and_after_a_rebuild_its_frames() {
 #[test]
 fn a_save_stays_in_its_folder_and_asks_before_it_replaces() {
     let lab = fake_lab();
-    let server = Server::start(lab.path());
+    let server = Server::start(&lab);
     for name in ["", "../a", "a/b", "a\\b", ".a", "C:a", &"a".repeat(101)] {
         let answer = server.save(name, "show", true);
         assert!(answer["error"].to_string().contains("only letters"), "{name}: {answer}");
     }
-    let file = lab.path().join("scenarios/mine/a.scenario");
+    let file = lab.path("scenarios/mine/a.scenario");
     server.save("a", "crash S0", false);
     assert!(server.save("a.scenario", "crash S1", false)["exists"].is_string());
     let seed = "seed 7 # the numbers of the messages may depend on it";
@@ -174,7 +165,7 @@ fn a_save_stays_in_its_folder_and_asks_before_it_replaces() {
     {
         std::os::unix::fs::symlink("../../outside", file.with_file_name("b.scenario")).unwrap();
         assert!(server.save("b", "show", true)["error"].is_string());
-        assert!(!lab.path().join("outside").exists());
+        assert!(!lab.has("outside"));
     }
 }
 
@@ -182,32 +173,25 @@ fn a_save_stays_in_its_folder_and_asks_before_it_replaces() {
 #[cfg(unix)]
 fn ctrl_c_ends_a_player_that_hangs() {
     let lab = fake_lab();
-    let mut server = Server::start(lab.path());
+    let mut server = Server::start(&lab);
     let _request = server.post(click("hang"));
-    let start = std::time::Instant::now();
-    let player = loop {
-        assert!(start.elapsed().as_secs() < 300, "the player has not started");
-        if let Ok(id) = fs::read_to_string(lab.path().join("pid")).unwrap_or_default().parse() {
-            break id;
-        }
-        std::thread::sleep(std::time::Duration::from_millis(10));
-    };
+    let id = || fs::read_to_string(lab.path("pid")).unwrap_or_default().parse();
+    crate::common::wait_until("the player", || id().is_ok());
     // SAFETY: the call accesses no memory.
     unsafe { libc::kill(server.child.id().cast_signed(), libc::SIGINT) };
     assert!(server.child.wait().unwrap().success());
     // SAFETY: signal 0 only checks whether the process exists.
-    assert_eq!(unsafe { libc::kill(player, 0) }, -1);
+    assert_eq!(unsafe { libc::kill(id().unwrap(), 0) }, -1);
 }
 
 #[test]
 fn a_recording_has_nothing_private_and_replaces_no_scenario() {
     let lab = fake_lab();
     for (page, status) in [("a.scenario", 2), ("b.scenario", 2), (".", 1), ("b.html", 1)] {
-        let output = play(lab.path(), &["a.scenario", "--record", page]).output().unwrap();
-        assert_eq!(output.status.code(), Some(status), "{output:?}");
+        play(&lab, &format!("a.scenario --record {page}")).exits(status);
     }
-    let page = fs::read_to_string(lab.path().join("a.html")).unwrap();
-    assert_eq!(page, fs::read_to_string(lab.path().join("b.html")).unwrap());
+    let page = lab.read("a.html");
+    assert_eq!(page, lab.read("b.html"));
     assert!(page.contains("a \\u003cb>caption") && page.contains("\\u003c/script>\\u003c!--"));
     for absent in ["secret", "fetch(", "http:", "\nimport "] {
         assert!(!page.contains(absent), "{absent}");
@@ -217,16 +201,14 @@ fn a_recording_has_nothing_private_and_replaces_no_scenario() {
 #[test]
 fn a_scenario_of_the_lab_is_found_by_its_name() {
     let lab = fake_lab();
-    fs::create_dir_all(lab.path().join("scenarios/mine")).unwrap();
-    fs::write(lab.path().join("scenarios/figure-8.scenario"), "servers 5").unwrap();
-    fs::write(lab.path().join("scenarios/mine/late.scenario"), "servers 3").unwrap();
+    lab.write("scenarios/figure-8.scenario", "servers 5");
+    lab.write("scenarios/mine/late.scenario", "servers 3");
     for (name, page) in [("figure-8", "figure-8.html"), ("late.scenario", "late.html")] {
-        let output = play(lab.path(), &[name, "--record", "."]).output().unwrap();
-        assert!(lab.path().join(page).exists(), "{output:?}");
+        let output = play(&lab, &format!("{name} --record .")).run();
+        assert!(lab.has(page), "{output:?}");
     }
-    let error = play(lab.path(), &["figure-9"]).output().unwrap().stderr;
-    assert!(String::from_utf8(error).unwrap().ends_with("raft has figure-8, mine/late\n"));
+    assert!(play(&lab, "figure-9").run().stderr.ends_with("raft has figure-8, mine/late\n"));
 
-    let menu = Server::start(lab.path()).ask(json!("read_scenarios"));
+    let menu = Server::start(&lab).ask(json!("read_scenarios"));
     assert_eq!(menu["scenarios"][1], json!({ "name": "mine/late", "lines": ["servers 3"] }));
 }

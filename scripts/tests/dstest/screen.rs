@@ -1,30 +1,16 @@
 //! Checks the output with and without a terminal, and what Ctrl-C does.
 
-use std::fs::File;
-use std::io::Read;
-use std::os::fd::{FromRawFd, OwnedFd};
-#[cfg(target_os = "linux")]
-use std::process::Stdio;
-
-use crate::support::Sandbox;
-#[cfg(target_os = "linux")]
-use crate::support::{ChildOutput, interrupt, is_running, wait_until};
+use crate::support::{Folder, dstest};
+use crate::terminal;
 
 #[test]
-fn without_a_terminal_there_are_plain_lines() {
-    let sandbox = Sandbox::new();
-    let output = sandbox.run("-n 20 --seed-start 0 fails_2B");
+fn without_a_terminal_there_are_plain_lines_after_the_warnings_of_the_build() {
+    let output = dstest("-n 20 --seed-start 0 fails_2B");
     output.assert(1, &["Failed test fails_2B - "]);
     assert!(!output.stdout.contains('\u{1b}') && !output.stderr.contains('\u{1b}'), "{output:#?}");
-    assert!(output.stderr.contains("1 test x 20 runs, virtual clock, 2 workers\n"), "{output:#?}");
-}
-
-#[test]
-fn build_warnings_appear_once_before_the_batch() {
-    let output = Sandbox::new().run("-n 20 --seed-start 0 fails_2B");
     let warnings: Vec<_> = output.stderr.match_indices("warning: ").collect();
-    let begin = output.stderr.find("1 test x 20 runs").expect("the batch begins");
-    assert!(matches!(warnings[..], [(at, _)] if at < begin), "{output:#?}");
+    let begin = output.stderr.find("1 test x 20 runs, virtual clock, 2 workers\n").unwrap();
+    std::assert_matches!(warnings[..], [(at, _)] if at < begin, "{output:#?}");
     assert!(output.stderr.contains("`never_used`"), "{output:#?}");
     assert!(!output.stdout.contains("warning"), "{output:#?}");
 }
@@ -32,7 +18,12 @@ fn build_warnings_appear_once_before_the_batch() {
 #[test]
 #[cfg(target_os = "linux")] // The test reads the children of a process from /proc.
 fn ctrl_c_prints_the_table_and_stops_the_children() {
-    let sandbox = Sandbox::new();
+    use std::process::Stdio;
+
+    use crate::common::{Output, wait_until};
+    use crate::support::is_running;
+
+    let sandbox = Folder::new(&[]);
     let mut command = sandbox.dstest("-n 1000000 takes_its_time_2A --json out.json");
     command.stdout(Stdio::piped()).stderr(Stdio::piped());
     // dstest creates its folder for reports here. Files in that folder show that the tests
@@ -56,8 +47,9 @@ fn ctrl_c_prints_the_table_and_stops_the_children() {
         children = children_of(child.id());
         !children.is_empty()
     });
-    interrupt(&child);
-    let output = ChildOutput::new(child.wait_with_output().unwrap());
+    // SAFETY: the call accesses no memory. The child is not reaped, so no other process has its id.
+    assert_eq!(unsafe { libc::kill(child.id().cast_signed(), libc::SIGINT) }, 0);
+    let output = Output::new(child.wait_with_output().unwrap());
     output.assert(1, &["takes_its_time_2A", "0 failed", "ended early"]);
     let left: Vec<u32> = children.into_iter().filter(|&child| is_running(child)).collect();
     assert_eq!(left, [] as [u32; 0], "processes are still running");
@@ -81,18 +73,11 @@ fn children_of(id: u32) -> Vec<u32> {
 
 #[test]
 fn a_terminal_shows_bars_and_colours() {
-    let sandbox = Sandbox::new();
-    let (terminal, program) = open_terminal();
+    let sandbox = Folder::new(&[]);
     let mut command = sandbox.dstest("-n 20 --seed-start 0 fails_2B passes_2A");
     command.env_remove("NO_COLOR").env("TERM", "xterm-256color");
-    command.stdout(program.try_clone().unwrap()).stderr(program);
-    let mut child = command.spawn().unwrap();
-    // Close our copy of the program's side, because the read ends only when all copies are closed.
-    drop(command);
-    let mut screen = Vec::new();
-    // On Linux the read ends with an error when the last program has closed its side.
-    let _ = File::from(terminal).read_to_end(&mut screen);
-    assert_eq!(child.wait().unwrap().code(), Some(1));
+    let (status, screen) = terminal::run(command, 80, true);
+    assert_eq!(status, Some(1));
     let screen = String::from_utf8_lossy(&screen);
     for part in ["all runs", "2 failed", "/40", "\u{1b}[31mfails_2B\u{1b}[0m - out/fails_2B_"] {
         assert!(screen.contains(part), "{part:?} is missing in:\n{screen}");
@@ -101,24 +86,4 @@ fn a_terminal_shows_bars_and_colours() {
     // RPCs and Go's seconds).
     let table = screen.lines().find(|line| line.contains("┆ Total")).unwrap();
     assert!(table.contains("Rate") && !table.contains("Go s"), "{table}");
-}
-
-/// Opens a terminal of 80 columns. Returns the user's side and the programs' side.
-fn open_terminal() -> (OwnedFd, OwnedFd) {
-    let (mut terminal, mut program) = (0, 0);
-    let size = libc::winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
-    // SAFETY: the pointers are to two integers and to a size. The pointers to a name and to
-    // settings may be null.
-    let result = unsafe {
-        libc::openpty(
-            &raw mut terminal,
-            &raw mut program,
-            std::ptr::null_mut(),
-            std::ptr::null_mut(),
-            (&raw const size).cast_mut(),
-        )
-    };
-    assert_eq!(result, 0, "{}", std::io::Error::last_os_error());
-    // SAFETY: the call has just opened both, and nothing else owns them.
-    unsafe { (OwnedFd::from_raw_fd(terminal), OwnedFd::from_raw_fd(program)) }
 }
