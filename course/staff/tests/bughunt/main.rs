@@ -2,6 +2,8 @@
 
 #![cfg(unix)]
 
+#[path = "../../../../scripts/tests/common/mod.rs"]
+mod common;
 mod hunt;
 mod patches;
 mod play;

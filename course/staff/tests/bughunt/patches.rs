@@ -1,11 +1,11 @@
 //! Tests how `bughunt --check` validates patches and `--refresh` rebases them.
 
-use crate::support::Sandbox;
+use crate::common::{CommandExt, Folder, assert_snapshot, str};
 use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 
 #[test]
 fn patches_are_checked() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS, ("broken", "safety", "!voted", "voter")]);
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS, ("broken", "safety", "!voted", "voter")]);
     assert_eq!(sandbox.run(0, "--check").stdout, "2 bugs: every patch applies\n");
     let checked = sandbox.run(0, "--check --compile 1 two-leaders");
     assert_eq!(checked.stdout, "1 bug: every patch applies; compiled raft/two-leaders\n");
@@ -16,25 +16,24 @@ fn patches_are_checked() {
 
 #[test]
 fn an_invalid_patch_gives_a_one_line_error() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS]);
-    let code = sandbox.read("raft/src/lib.rs");
-    sandbox.write("raft/src/lib.rs", &code.replace("/ 2 + 1", "/ 2 + 2"));
-    let error = "error: raft/two-leaders does not apply (patch failed: raft/src/lib.rs:1); \
-                 rebase it with bughunt --refresh\n";
-    for arguments in ["", "--check", "--play"] {
-        assert_eq!(sandbox.run(2, arguments).stderr, error);
-    }
-    let patch = sandbox.read("course/bugs/raft/two-leaders.patch");
-    sandbox
-        .write("course/bugs/raft/two-leaders.patch", &patch.replace("Kind: safety", "Kind: odd"));
-    let error =
-        "error: course/bugs/raft/two-leaders.patch: `Kind:` is not safety, liveness or cost\n";
-    assert_eq!(sandbox.run(2, "").stderr, error);
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS]);
+    sandbox.edit("raft/src/lib.rs", "/ 2 + 1", "/ 2 + 2");
+    let stale = ["", "--check", "--play"].map(|arguments| sandbox.run(2, arguments).error());
+    assert!(
+        stale.iter().all(|it| *it == stale[0] && it.contains("raft/src/lib.rs:1")),
+        "{stale:?}"
+    );
+    sandbox.edit(PATCH_PATH, "Kind: safety", "Kind: odd");
+    let snapshot = str![[r#"
+error: raft/two-leaders does not apply (patch failed: raft/src/lib.rs:1); rebase it with bughunt --refresh
+error: course/bugs/raft/two-leaders.patch: `Kind:` is not safety, liveness or cost
+"#]];
+    assert_snapshot(&format!("{}\n{}", stale[0], sandbox.run(2, "").error()), snapshot);
 }
 
 #[test]
 fn patches_are_rebased() {
-    let sandbox = Sandbox::new(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     let code = sandbox.read("raft/src/lib.rs");
     // Change the line of the first bug and the line above the second bug's line. Only move
     // the line of the third bug.
@@ -42,12 +41,10 @@ fn patches_are_rebased() {
         code.replace("/ 2 + 1", "/ 2 + 2").replace("grants(voted: bool)", "grants(voted: bool, )");
     sandbox.write("raft/src/lib.rs", &format!("//! New.\n\n{code}"));
     sandbox.git("add --all");
-    sandbox.git("-c user.name=a -c user.email=a commit --quiet --message b");
+    sandbox.git("commit --quiet --message b");
     let old = |name| sandbox.read(&format!("course/bugs/raft/{name}.patch"));
     let conflict = old("two-leaders");
-    let output = sandbox.bughunt("--refresh").output().unwrap();
-    let stdout = String::from_utf8(output.stdout).unwrap();
-    assert_eq!(output.status.code(), Some(1), "{stdout}");
+    let stdout = sandbox.bughunt("--refresh").exits(1).stdout;
     assert!(stdout.starts_with("raft/two-leaders must be rebased by hand: "), "{stdout}");
     assert!(stdout.ends_with("\n1 unchanged, 1 rewritten, 1 in conflict\n"), "{stdout}");
     assert_eq!(old("two-leaders"), conflict);
@@ -67,10 +64,10 @@ const SIMILAR_FUNCTIONS: &str = "fn a() {\n    lock();\n    save();\n    send();
 const PATCH_PATH: &str = "course/bugs/raft/two-leaders.patch";
 
 /// Returns a workspace whose bug is in `b`, and whose code has then become `later`.
-fn with_ambiguous_hunk(later: &str) -> Sandbox {
-    let sandbox = Sandbox::new(&[TWO_LEADERS]);
+fn with_ambiguous_hunk(later: &str) -> Folder {
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS]);
     sandbox.write("raft/src/lib.rs", SIMILAR_FUNCTIONS);
-    sandbox.git("-c user.name=a -c user.email=a commit --all --quiet --message b");
+    sandbox.git("commit --all --quiet --message b");
     let (before, after) = SIMILAR_FUNCTIONS.rsplit_once("save").unwrap();
     sandbox.write("raft/src/lib.rs", &format!("{before}forget{after}"));
     let patch = sandbox.read(PATCH_PATH);
@@ -85,13 +82,16 @@ fn an_ambiguous_hunk_is_rejected_and_gets_more_context() {
     // Now `a` is at the line number of the hunk.
     let moved = "// New.\n".repeat(6) + SIMILAR_FUNCTIONS;
     let sandbox = with_ambiguous_hunk(&moved);
-    let error = "error: raft/two-leaders: the hunk for raft/src/lib.rs:8 matches in several \
-                 places; give it more context with bughunt --refresh\n";
-    assert_eq!(sandbox.run(2, "--check").stderr, error);
+    let error = sandbox.run(2, "--check").error();
+    assert!(error.contains(" raft/src/lib.rs:8 "), "{error}");
     assert_eq!(sandbox.run(0, "--refresh").stdout, "0 unchanged, 1 rewritten, 0 in conflict\n");
     let patch = sandbox.read(PATCH_PATH);
     assert!(patch.contains("\n fn b() {\n     lock();\n-    save();\n"), "{patch}");
     sandbox.run(0, "--check");
+    let snapshot = str![
+        "error: raft/two-leaders: the hunk for raft/src/lib.rs:8 matches in several places; give it more context with bughunt --refresh"
+    ];
+    assert_snapshot(&error, snapshot);
 }
 
 #[test]
@@ -100,8 +100,7 @@ fn no_hunk_moves_to_similar_code() {
     let only_lookalike_is_left = with_ambiguous_hunk(&format!("{before}store{after}"));
     let context_has_changed = with_ambiguous_hunk(&SIMILAR_FUNCTIONS.replace("lock", "enter"));
     let old_file_is_unknown = with_ambiguous_hunk(SIMILAR_FUNCTIONS);
-    let patch = old_file_is_unknown.read(PATCH_PATH);
-    old_file_is_unknown.write(PATCH_PATH, &patch.replace("index ", "index 0000"));
+    old_file_is_unknown.edit(PATCH_PATH, "index ", "index 0000");
     for sandbox in [only_lookalike_is_left, context_has_changed, old_file_is_unknown] {
         let patch = sandbox.read(PATCH_PATH);
         let stdout = sandbox.run(1, "--refresh").stdout;

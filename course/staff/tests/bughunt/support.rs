@@ -1,9 +1,9 @@
 //! Runs bughunt as a process, on a small workspace with its own catalogue.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output, Stdio};
+use std::path::PathBuf;
+use std::process::Command;
 
-use tempfile::TempDir;
+use crate::common::{CommandExt, Folder, Output};
 
 /// The lab. There are many lines between its functions, so that patches of two
 /// functions do not affect each other.
@@ -44,15 +44,11 @@ fn untagged() {
 }
 ";
 
-/// A workspace with a lab, a catalogue and a Git repository, and a folder for copies.
-pub(crate) struct Sandbox {
-    folder: TempDir,
-}
-
-impl Sandbox {
-    /// Creates the workspace with these bugs: name, kind, old code, new code.
-    pub(crate) fn new(bugs: &[(&str, &str, &str, &str)]) -> Self {
-        let sandbox = Sandbox { folder: tempfile::tempdir().unwrap() };
+impl Folder {
+    /// Creates a workspace with a lab, a Git repository and a catalogue of these bugs: name, kind,
+    /// old code, new code.
+    pub(crate) fn with_bugs(bugs: &[(&str, &str, &str, &str)]) -> Self {
+        let sandbox = Folder::new(&[]).enter("labs");
         std::fs::create_dir(sandbox.scratch()).unwrap();
         sandbox.write("Cargo.toml", "[workspace]\nresolver = \"3\"\nmembers = [\"raft\"]\n");
         sandbox.write("raft/Cargo.toml", "[package]\nname = \"raft\"\nedition = \"2024\"\n");
@@ -72,40 +68,18 @@ impl Sandbox {
         }
         sandbox.write("raft/src/lib.rs", LAB_SOURCE);
         sandbox.git("add --all");
-        sandbox.git("-c user.name=a -c user.email=a commit --quiet --message a");
+        sandbox.git("commit --quiet --message a");
         sandbox
-    }
-
-    pub(crate) fn root(&self) -> PathBuf {
-        self.folder.path().join("labs")
     }
 
     /// Returns the folder for temporary files.
     pub(crate) fn scratch(&self) -> PathBuf {
-        self.folder.path().join("scratch")
-    }
-
-    pub(crate) fn write(&self, name: &str, text: &str) {
-        let path = self.root().join(name);
-        std::fs::create_dir_all(path.parent().unwrap()).unwrap();
-        std::fs::write(path, text).unwrap();
-    }
-
-    pub(crate) fn read(&self, name: &str) -> String {
-        std::fs::read_to_string(self.root().join(name)).unwrap()
-    }
-
-    pub(crate) fn git(&self, arguments: &str) -> String {
-        let mut git = Command::new("git");
-        let output = git.args(arguments.split(' ')).current_dir(self.root()).output().unwrap();
-        assert!(output.status.success(), "{arguments}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
+        self.root.with_file_name("scratch")
     }
 
     /// Returns the command that runs bughunt on the workspace.
     pub(crate) fn bughunt(&self, arguments: &str) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_bughunt"));
-        command.args(arguments.split_whitespace()).current_dir(self.root()).stdin(Stdio::null());
+        let mut command = self.command(env!("CARGO_BIN_EXE_bughunt"), arguments);
         command.args(["--manifest-path", "Cargo.toml"]).env("TMPDIR", self.scratch());
         command.env_remove("CARGO_TARGET_DIR");
         command
@@ -113,10 +87,9 @@ impl Sandbox {
 
     /// Runs bughunt, and checks that it changes no source and leaves no temporary file.
     #[track_caller]
-    pub(crate) fn run(&self, status: i32, arguments: &str) -> ChildOutput {
+    pub(crate) fn run(&self, status: i32, arguments: &str) -> Output {
         let before = self.git("status --porcelain");
-        let output = ChildOutput::new(&self.bughunt(arguments).output().unwrap());
-        assert_eq!(output.status, Some(status), "{output:#?}");
+        let output = self.bughunt(arguments).exits(status);
         self.assert_clean(&before);
         output
     }
@@ -124,34 +97,6 @@ impl Sandbox {
     #[track_caller]
     pub(crate) fn assert_clean(&self, status: &str) {
         assert_eq!(self.git("status --porcelain"), status);
-        assert_eq!(file_names(&self.scratch()), [] as [&str; 0], "temporary files are left");
-    }
-}
-
-pub(crate) fn file_names(folder: &Path) -> Vec<String> {
-    let name = |entry: std::io::Result<std::fs::DirEntry>| {
-        entry.unwrap().file_name().into_string().unwrap()
-    };
-    let mut names: Vec<String> = std::fs::read_dir(folder).unwrap().map(name).collect();
-    names.sort();
-    names
-}
-
-/// Exit status and output of a bughunt process.
-#[derive(Debug)]
-pub(crate) struct ChildOutput {
-    pub(crate) status: Option<i32>,
-    pub(crate) stdout: String,
-    pub(crate) stderr: String,
-}
-
-impl ChildOutput {
-    pub(crate) fn new(output: &Output) -> Self {
-        let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).unwrap();
-        ChildOutput {
-            status: output.status.code(),
-            stdout: text(&output.stdout),
-            stderr: text(&output.stderr),
-        }
+        assert_eq!(self.names("../scratch"), [] as [&str; 0], "temporary files are left");
     }
 }

@@ -1,7 +1,7 @@
 //! Tests how bughunt checks the outcome that a patch declares with `Expect:`.
 
 use crate::TWO_LEADERS;
-use crate::support::Sandbox;
+use crate::common::{CommandExt, Folder, assert_table, str};
 
 const SOURCE_PATH: &str = "course/plain/tests/src/lib.rs";
 
@@ -21,11 +21,9 @@ const CODE_WITH_SWITCHES: &str = r#"macro_rules! split {
 const FAILS_WITH_PROCESSES: &str = "std::env::var(\"LAB_SERVERS\").is_ok()";
 
 /// Creates a workspace with one bug and these patches: name, verdict, more lines, new code.
-fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Sandbox {
-    let sandbox = Sandbox::new(&[TWO_LEADERS]);
-    let members =
-        sandbox.read("Cargo.toml").replace("\"raft\"", "\"raft\", \"course/plain/tests\"");
-    sandbox.write("Cargo.toml", &members);
+fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Folder {
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS]);
+    sandbox.edit("Cargo.toml", "\"raft\"", "\"raft\", \"course/plain/tests\"");
     let manifest = sandbox.read("raft/Cargo.toml").replace("raft", "plain-tests");
     sandbox.write("course/plain/tests/Cargo.toml", &manifest);
     let test = "#[test]\nfn votes_X() { assert!(!plain_tests::is_wrong(), \"two leaders\"); }";
@@ -93,20 +91,17 @@ fn other_patches_are_checked_and_copied_but_not_counted_as_bugs() {
     assert_eq!(sandbox.run(0, "--check").stdout, "1 bug and 2 more: every patch applies\n");
     for (name, code) in [("a", "1 > 2"), ("b", "2 > 3")] {
         let copy = sandbox.run(0, &format!("--copy {name}")).stdout;
-        assert_eq!(
-            sandbox.read(&format!("{}/{SOURCE_PATH}", copy.trim())),
-            SOLUTION.replace("false", code)
-        );
+        let source = sandbox.read(&format!("{}/{SOURCE_PATH}", copy.trim()));
+        assert_eq!(source, SOLUTION.replace("false", code));
     }
-    for (arguments, message) in [
-        ("--play 2", "there is no bug 2: there are 1"),
-        ("good --play", "these patches are not bugs"),
-        ("good --output ../table.md", "no bug is chosen, and the table has only bugs"),
-        ("good --copy", "--copy needs the name of one patch"),
-        ("good --split x", "the chosen patches have no split `x`"),
-    ] {
-        assert_eq!(sandbox.run(2, arguments).stderr, format!("error: {message}\n"));
-    }
+    let table = str![[r#"
+--play 2 => error: there is no bug 2: there are 1
+good --play => error: these patches are not bugs
+good --output ../table.md => error: no bug is chosen, and the table has only bugs
+good --copy => error: --copy needs the name of one patch
+good --split x => error: the chosen patches have no split `x`
+"#]];
+    assert_table(table, |arguments| sandbox.run(2, arguments).error());
 }
 
 #[test]
@@ -181,7 +176,7 @@ fn a_changed_report_is_a_diff_until_it_is_renewed() {
     let sandbox = sandbox(&[("rules/vote", "as labelled", header, BUGS_WITH_REPORTS)]);
     let renew = |arguments: &str| {
         let mut command = sandbox.bughunt(&format!("--reports --renew {arguments}"));
-        (command.output().unwrap().status.code(), sandbox.read("course/bugs/reports/vote.txt"))
+        (command.run().status, sandbox.read("course/bugs/reports/vote.txt"))
     };
     let case = |bug: &str, verb: &str| {
         format!(
@@ -194,7 +189,7 @@ fn a_changed_report_is_a_diff_until_it_is_renewed() {
     sandbox.run(0, "--reports --alone");
 
     let path = "course/bugs/rules/vote.patch";
-    sandbox.write(path, &sandbox.read(path).replace("S1 votes", "S1 leads"));
+    sandbox.edit(path, "S1 votes", "S1 leads");
     for arguments in ["--reports --alone --split a", "rules --with-reports --seeds 1"] {
         let stdout = sandbox.run(1, arguments).stdout;
         let diff = "-  --- FAIL: S1 votes twice with a\n+  --- FAIL: S1 leads twice with a\n";
@@ -259,13 +254,13 @@ fn a_timeout_does_not_count_as_catching_a_rule_bug() {
 
 #[test]
 fn a_timeout_catches_no_bug() {
-    let sandbox = Sandbox::new(&[("hangs", "liveness", "servers / 2 + 1", HANGING_CODE)]);
+    let sandbox = Folder::with_bugs(&[("hangs", "liveness", "servers / 2 + 1", HANGING_CODE)]);
     let stderr = sandbox.run(1, "--seeds 2 --timeout 2").stderr;
     assert!(stderr.contains("course: not decided: no verdict from majority_2A;"), "{stderr}");
 }
 
 /// Adds a line to the end of a patch's header.
-fn declare(sandbox: &Sandbox, patch: &str, line: &str) {
+fn declare(sandbox: &Folder, patch: &str, line: &str) {
     let path = format!("course/bugs/{patch}.patch");
     sandbox.write(&path, &sandbox.read(&path).replacen("\n\n", &format!("\n{line}\n\n"), 1));
 }
@@ -288,7 +283,7 @@ fn a_rule_that_needs_views_must_be_declared() {
 #[test]
 fn a_bug_that_needs_views_must_be_declared() {
     let code = format!("{INVARIANT_VIOLATION} servers / 2");
-    let sandbox = Sandbox::new(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
+    let sandbox = Folder::with_bugs(&[TWO_LEADERS, ("seen", "safety", "servers / 2", &code)]);
     let stderr = sandbox.run(1, "--seeds 1 --first-catch").stderr;
     assert!(stderr.contains("raft/seen: the tests catch it only with views"), "{stderr}");
 
