@@ -5,29 +5,26 @@ use std::path::Path;
 
 use handout::contents::Handout;
 
-use crate::support::{Workspace, repo_root, run_handout};
+use crate::support::{Folder, Workspace, repo_root};
 
 /// Copies files as Git for Windows writes them: with CR LF, and without permissions.
-fn copy_with_crlf(from: &Path, to: &Path) {
+fn copy_with_crlf(from: &Path, to: &Folder) {
     for name in handout::git::files(from).unwrap() {
         let bytes = match String::from_utf8(fs::read(from.join(&name)).unwrap()) {
             Ok(text) => text.replace('\n', "\r\n").into_bytes(),
             Err(error) => error.into_bytes(),
         };
-        fs::create_dir_all(to.join(&name).parent().unwrap()).unwrap();
-        fs::write(to.join(name), bytes).unwrap();
+        to.write(name.to_str().unwrap(), bytes);
     }
 }
 
 #[test]
 fn a_kit_without_git_or_permissions_and_with_crlf_gives_the_same_files() {
-    let download = tempfile::tempdir().unwrap();
-    copy_with_crlf(repo_root(), download.path());
-    fs::create_dir_all(download.path().join("target")).unwrap();
-    fs::write(download.path().join("target/ignored"), "").unwrap();
-    assert!(handout::git::files(download.path()).unwrap().iter().all(|f| !f.starts_with("target")));
+    let download = Folder::new(&[("target/ignored", "")]);
+    copy_with_crlf(repo_root(), &download);
+    assert!(handout::git::files(&download.root).unwrap().iter().all(|f| !f.starts_with("target")));
 
-    let [expected, found] = [repo_root(), download.path()].map(|kit| {
+    let [expected, found] = [repo_root(), &download.root].map(|kit| {
         let mut items = Handout::of_all_labs().items(kit).unwrap();
         items.sort_by(|a, b| a.path.cmp(&b.path));
         items
@@ -49,8 +46,8 @@ fn a_workspace_with_crlf_takes_an_update() {
     assert!(workspace.has(".devcontainer/Dockerfile"));
     // Older workspaces do not have this file.
     workspace.git("rm --quiet .gitattributes");
-    copy_with_crlf(&workspace.root(), &workspace.root());
-    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    copy_with_crlf(&workspace.root, &workspace);
+    workspace.update("");
     for script in ["scripts/lab", "scripts/launch.sh"] {
         assert!(!workspace.read(script).contains('\r'), "{script}");
     }

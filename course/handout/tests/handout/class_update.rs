@@ -7,8 +7,6 @@ mod logins;
 mod other_work;
 mod retired;
 
-use std::fs;
-
 use fixture::{Folder, MANIFEST, class_and_student};
 
 use crate::support::Workspace;
@@ -226,7 +224,7 @@ fn a_rewritten_history_needs_force() {
     class.write(RAFT, "new");
     class.write("Cargo.lock", "new");
     class.publish(2023, &[]);
-    fs::remove_dir_all(class.0.join(".git")).unwrap();
+    class.remove(".git");
     class.git("init --object-format=sha256");
     class.commit();
     student.write("raft/src/lib.rs", "mine");
@@ -238,15 +236,13 @@ fn a_rewritten_history_needs_force() {
 #[test]
 fn a_lab_that_the_student_has_added_from_the_kit_keeps_its_libraries() {
     let course = Workspace::new("--year 2026 --lab raft");
-    Folder(course.root()).clone_as("class");
+    Folder::at(&course.root).clone_as("class");
     course.update("--lab mapreduce");
-    let student = Folder(course.root());
+    let student = Folder::at(&course.root);
     let before = ["mapreduce", "mrapps", "kit/tester-mapreduce"].map(|it| student.files(it));
     student.update("../class --force");
     assert_eq!(["mapreduce", "mrapps", "kit/tester-mapreduce"].map(|it| student.files(it)), before);
-    let mut cargo = student.command(env!("CARGO"));
-    let output = cargo.args(["metadata", "--no-deps", "--offline"]).output().unwrap();
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    course.cargo("metadata --no-deps");
 }
 
 /// A process that exceeds its limit of file sizes gets a fatal signal. Each larger limit lets the
@@ -272,9 +268,9 @@ fn a_killed_update_loses_nothing_and_can_be_repeated() {
         let update = student.update_command("../class --take raft");
         let mut shell = student.command("sh");
         shell.args(["-c", &script]).arg(update.get_program()).args(update.get_args());
-        let (status, text) = student.run(shell.env("TMPDIR", class.0.parent().unwrap()));
+        let (status, text) = student.run(shell.env("TMPDIR", class.root.parent().unwrap()));
         assert_eq!((status, text.as_str()), (None, ""));
-        assert_eq!(student.0.join("raft/src/log.rs").exists(), limit == 16);
+        assert_eq!(student.has("raft/src/log.rs"), limit == 16);
         assert_eq!(student.read(".handout.json"), record);
         student.update("../class --take raft");
         assert_eq!(student.differences(&class), "kvraft/src/client.rs");
@@ -285,7 +281,7 @@ fn a_killed_update_loses_nothing_and_can_be_repeated() {
 #[test]
 fn a_real_class_adds_a_lab_and_releases_a_solution() {
     let course = Workspace::new("--year 2020 --lab shardmaster");
-    let class = Folder(course.root());
+    let class = Folder::at(&course.root);
     let student = class.clone_as("student");
     student.write(RAFT, "// mine\n");
     student.write("shardmaster/src/mine.rs", "// mine\n");

@@ -3,7 +3,7 @@
 use catalog::course::{COURSE, Lab, leaf};
 use catalog::edition::Edition;
 
-use crate::support::{handout_output, repo_root};
+use crate::support::{CommandExt, handout, repo_root};
 
 #[track_caller]
 fn assert_file_contains(file: &str, table: &str) {
@@ -67,7 +67,7 @@ fn sample_points_file_matches_course_toml() {
 
 #[test]
 fn the_program_lists_the_tests_of_a_year() {
-    let list = handout_output("--list --year 2026");
+    let list = handout("--list --year 2026").exits(0).stdout;
     assert!(list.contains("\n2026 raft 3C figure_8_3C 5 figure_8_2025\n"), "{list}");
     assert!(list.lines().all(|line| line.starts_with("2026 ")), "{list}");
 }

@@ -1,26 +1,14 @@
 //! Checks that labs get the simulator's drop-in crates (facades), and that an update never mixes
 //! code with and without them.
 
-use std::fs;
-use std::process::Command;
-
-use serde_json::Value;
 use toml_edit::DocumentMut;
 
-use crate::support::{Workspace, run_handout};
+use crate::support::Workspace;
 use crate::update::make_outdated;
 
 const FACADES: [&str; 5] = ["labstd", "crossbeam-channel", "lazy_static", "parking_lot", "rand"];
 
 const OLD_TEXT: &str = "an older text\n";
-
-fn cargo(workspace: &Workspace, arguments: &str) -> String {
-    let mut cargo = Command::new("cargo");
-    cargo.args(arguments.split(' ')).arg("--offline").current_dir(workspace.root());
-    let output = cargo.output().unwrap();
-    assert!(output.status.success(), "{arguments}: {output:?}");
-    String::from_utf8(output.stdout).unwrap()
-}
 
 fn without_facades(manifest: &str) -> String {
     let remove = |text: String, key| text.replace(&format!("\n{key}.workspace = true"), "");
@@ -30,9 +18,9 @@ fn without_facades(manifest: &str) -> String {
 /// Returns a workspace with Raft and kvraft, as if it came from a release without labstd.
 fn old_workspace() -> Workspace {
     let workspace = Workspace::new("--lab kvraft");
-    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    let mut record = workspace.json(".handout.json");
     record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
-    fs::remove_dir_all(workspace.root().join("kit/labstd")).unwrap();
+    workspace.remove("kit/labstd");
     for name in ["raft/Cargo.toml", "kvraft/Cargo.toml"] {
         workspace.write(name, &without_facades(&workspace.read(name)));
         record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
@@ -74,8 +62,8 @@ fn cargo_add_gives_the_facades() {
             "crossbeam_channel lazy-static log parking-lot rand --features rand/small_rng",
         ] {
             workspace.write("raft/Cargo.toml", &manifest);
-            cargo(&workspace, &format!("add -p raft {names}"));
-            let tree = cargo(&workspace, "tree -p raft --depth 1 --prefix none");
+            workspace.cargo(&format!("add -p raft {names}"));
+            let tree = workspace.cargo("tree -p raft --depth 1 --prefix none");
             for name in ["crossbeam-channel", "lazy-static", "log", "parking-lot", "rand"] {
                 assert!(tree.contains(&format!("\nlabstd-{name} ")), "{names}: {tree}");
                 assert!(!tree.replace('_', "-").contains(&format!("\n{name} ")), "{names}: {tree}");
@@ -101,14 +89,11 @@ fn update_replaces_sources_only_in_unstarted_labs() {
 #[test]
 fn a_removed_file_or_an_unrecorded_edit_marks_a_lab_as_started() {
     let workspace = old_workspace();
-    fs::remove_file(workspace.root().join("kvraft/src/common.rs")).unwrap();
-    let record = workspace.read(".handout.json");
-    workspace.write(".handout.json", &record.replace("\"raft/src/raft.rs\"", "\"unknown\""));
+    workspace.remove("kvraft/src/common.rs");
+    workspace.edit(".handout.json", "\"raft/src/raft.rs\"", "\"unknown\"");
     workspace.update("");
-    assert_eq!(
-        ["raft/src/lib.rs", "kvraft/src/lib.rs"].map(|it| workspace.read(it)),
-        [OLD_TEXT; 2]
-    );
+    let sources = ["raft/src/lib.rs", "kvraft/src/lib.rs"].map(|it| workspace.read(it));
+    assert_eq!(sources, [OLD_TEXT; 2]);
 }
 
 #[test]
@@ -123,10 +108,9 @@ fn an_interrupted_update_does_not_mark_a_lab_as_started() {
 fn a_solution_replaces_an_older_lab_unless_it_bypasses_a_facade() {
     let workspace = old_workspace();
     let manifest = workspace.read("raft/Cargo.toml");
-    let real = manifest.replace("[dependencies]", "[dependencies]\nrand = '0.8'");
-    workspace.write("raft/Cargo.toml", &real);
-    let (status, message) = run_handout(&workspace.root(), "--update --with-solution raft");
-    assert_eq!((status, workspace.has("kit/labstd")), (Some(2), false));
+    workspace.edit("raft/Cargo.toml", "[dependencies]", "[dependencies]\nrand = '0.8'");
+    let message = workspace.try_update("--with-solution raft").error();
+    assert!(!workspace.has("kit/labstd"));
     assert!(message.contains("replace `rand` there with `rand.workspace = true`"), "{message}");
 
     workspace.write("raft/Cargo.toml", &(manifest + "# mine\n"));
@@ -154,7 +138,7 @@ fn an_edited_manifest_gets_missing_facades() {
         let warning = format!("warning: raft/Cargo.toml has the real crate {name}, ");
         assert!(text.contains(&warning), "{text}");
     }
-    cargo(&workspace, "tree -p raft");
+    workspace.cargo("tree -p raft");
 }
 
 #[test]
@@ -163,7 +147,7 @@ fn an_update_brings_all_features_whatever_the_code_is() {
     make_outdated(&workspace, "Cargo.toml");
     workspace.write("raft/src/lib.rs", "use std::*;");
     workspace.update("");
-    let features = cargo(&workspace, "tree --workspace -e features -i labstd");
+    let features = workspace.cargo("tree --workspace -e features -i labstd");
     assert!(features.contains("\"atomics\"") && features.contains("\"print\""), "{features}");
-    assert!(cargo(&workspace, "tree -p raft --depth 1").contains("labstd-log"));
+    assert!(workspace.cargo("tree -p raft --depth 1").contains("labstd-log"));
 }

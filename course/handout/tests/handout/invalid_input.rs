@@ -1,50 +1,30 @@
 //! Checks that `handout` rejects invalid input with a one-line error, and changes nothing.
 
-use std::fs;
-
-use crate::support::{repo_root, run_handout};
+use crate::common::{assert_table, str};
+use crate::support::{CommandExt, Folder, handout, repo_root};
 
 #[test]
 fn invalid_input_gives_a_one_line_error() {
-    let scratch = tempfile::tempdir().unwrap();
-    let new = scratch.path().join("new");
-    let full = scratch.path().join("full");
-    fs::create_dir(&full).unwrap();
-    fs::write(full.join("notes"), "").unwrap();
+    let scratch = Folder::new(&[("full/notes", "")]);
+    // Root ignores permissions, but nobody can create a folder below the file `notes`.
+    let table = str![[r#"
+full => error: full is not empty: choose a new folder
+full --update => error: full is not a workspace from scripts/handout: cannot read .handout.json: No such file or directory (os error 2)
+new --update => error: new is not a workspace from scripts/handout: cannot read .handout.json: No such file or directory (os error 2)
+missing/new => error: cannot create missing/new: No such file or directory (os error 2)
+full/notes/labs => error: cannot read full/notes/labs: Not a directory (os error 20)
+new --year 1999 => error: there is no handout for 1999: choose 2013 to 2018, or 2020 to 2026
+new --lab pbservice => error: 2023 has no lab `pbservice`: choose from mapreduce, raft, kvraft, shardctrler, shardkv; or run `scripts/handout NEW_FOLDER --year 2015 --lab pbservice`
+new --lab kvsrv => error: 2023 has no lab `kvsrv`: choose from mapreduce, raft, kvraft, shardctrler, shardkv; or run `scripts/handout NEW_FOLDER --year 2024 --lab kvsrv`
+new --year 2026 --lab shardtxn => error: 2026 has no lab `shardtxn`: choose from mapreduce, kvsrv1, raft, rsm, kvraft1, shardkv1; or run `scripts/handout NEW_FOLDER --year 2024 --lab shardtxn`
+new --with-solution x => error: 2023 has no lab `x`: choose from mapreduce, raft, kvraft, shardctrler, shardkv
+new --with-solution shardtxn => error: shardtxn has no solution for handouts: no lab builds on it
+"#]];
+    let error = |arguments: &str| handout(arguments).current_dir(&scratch.root).run().error();
+    assert_table(table, error);
+    assert!(error("new --year 2026 --lab shardtxn").contains(" --year 2024 --lab shardtxn`"));
+    assert_eq!([scratch.names(""), scratch.names("full")], [["full"], ["notes"]]);
     let inside = repo_root().join("target/handout-test");
-    let below = scratch.path().join("missing/new");
-    for (folder, arguments, message) in [
-        (&full, "", "is not empty: choose a new folder\n"),
-        (&full, "--update", "is not a workspace from scripts/handout"),
-        (&new, "--update", "is not a workspace from scripts/handout"),
-        (&inside, "", "is inside this repository"),
-        (&below, "", "cannot create"),
-        (&new, "--year 1999", "there is no handout for 1999"),
-        (&new, "--lab pbservice", "2023 has no lab `pbservice`"),
-        (&new, "--lab kvsrv", "2023 has no lab `kvsrv`"),
-        (&new, "--year 2026 --lab shardtxn", "handout NEW_FOLDER --year 2024 --lab shardtxn`"),
-        (&new, "--with-solution x", "2023 has no lab `x`"),
-        (&new, "--with-solution shardtxn", "shardtxn has no solution for handouts"),
-    ] {
-        let (status, output) = run_handout(folder, arguments);
-        assert_eq!((status, output.lines().count()), (Some(2), 1), "{arguments}: {output}");
-        assert!(output.contains(message), "{arguments}: {output}");
-    }
-    assert!(!new.exists() && !inside.exists());
-    assert_eq!(fs::read_dir(&full).unwrap().count(), 1);
-}
-
-#[test]
-fn folder_that_the_finder_has_shown_is_still_empty() {
-    let scratch = tempfile::tempdir().unwrap();
-    fs::write(scratch.path().join(".DS_Store"), "").unwrap();
-    assert_eq!(run_handout(scratch.path(), "--lab raft"), (Some(0), String::new()));
-}
-
-#[test]
-fn unwritable_folder_is_reported() {
-    // Root ignores permissions, but nobody can create a folder below a file.
-    let file = tempfile::NamedTempFile::new().unwrap();
-    let (status, output) = run_handout(&file.path().join("labs"), "");
-    assert_eq!((status, output.lines().count()), (Some(2), 1), "{output}");
+    assert!(handout("").arg(&inside).run().error().contains("is inside this repository"));
+    assert!(!inside.exists());
 }

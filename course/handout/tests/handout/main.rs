@@ -4,6 +4,8 @@ mod chapters;
 mod checkouts;
 mod ci_config;
 mod class_update;
+#[path = "../../../../scripts/tests/common/mod.rs"]
+mod common;
 mod doc_commands;
 mod doc_tables;
 mod facades;

@@ -4,7 +4,7 @@ use std::fs;
 
 use toml_edit::DocumentMut;
 
-use crate::support::{Workspace, repo_root, run_handout};
+use crate::support::{CommandExt, Workspace, repo_root};
 
 const CARGO_CONFIG: &str = ".cargo/config.toml";
 
@@ -53,7 +53,7 @@ fn the_profile_names_only_packages_of_the_smallest_workspace() {
 #[test]
 fn in_release_each_lab_is_incremental_and_checks_overflows() {
     let workspaces = ["2015", "2023", "2026"].map(|year| Workspace::new(&format!("--year {year}")));
-    let roots = workspaces.iter().map(Workspace::root).chain([handout::kit().unwrap()]);
+    let roots = workspaces.iter().map(|it| it.root.clone()).chain([handout::kit().unwrap()]);
     for root in roots {
         let mut cargo = std::process::Command::new("cargo");
         cargo.args(["test", "--release", "--workspace", "--unit-graph", "-Zunstable-options"]);
@@ -76,12 +76,10 @@ fn in_release_each_lab_is_incremental_and_checks_overflows() {
 #[test]
 fn an_update_adds_log_and_aliases_to_edited_files() {
     let workspace = Workspace::new("--lab kvraft");
-    let update =
-        || assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
     let aliases = workspace.read(CARGO_CONFIG);
     assert!(aliases.contains("--features lab --bin lab") && !aliases.contains("bughunt"));
-    fs::remove_dir_all(workspace.root().join(".cargo")).unwrap();
-    update();
+    workspace.remove(".cargo");
+    workspace.update("");
     assert_eq!(workspace.read(CARGO_CONFIG), aliases);
 
     let own =
@@ -91,7 +89,7 @@ fn an_update_adds_log_and_aliases_to_edited_files() {
     workspace.write("kvraft/Cargo.toml", old);
     let settings = "[build]\ntarget-dir = 'built'\n\n[alias]\nlab = 'test' # mine\n";
     workspace.write(CARGO_CONFIG, settings);
-    update();
+    workspace.update("");
     assert_eq!(workspace.read("raft/Cargo.toml"), own);
     let manifest = workspace.read("kvraft/Cargo.toml");
     let (added, for_tests) = manifest.strip_prefix(old).unwrap().split_once('[').unwrap();
@@ -106,7 +104,7 @@ fn mapreduce_has_json_and_temporary_files_also_after_an_update() {
     let workspace = Workspace::new("--lab mapreduce");
     let fresh = read_toml(&workspace, "mapreduce/Cargo.toml");
     workspace.write("mapreduce/Cargo.toml", "[dev-dependencies]\ntempfile.workspace = true\n");
-    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    workspace.update("");
     for manifest in [fresh, read_toml(&workspace, "mapreduce/Cargo.toml")] {
         for name in ["serde_json", "tempfile"] {
             assert!(manifest["dependencies"].get(name).is_some(), "{name}: {manifest}");
@@ -120,12 +118,11 @@ fn an_update_adds_the_ignore_file_unless_the_student_has_one() {
     let fresh = workspace.read(".ignore");
     assert!(fresh.contains("\n/kit/*\n") && fresh.contains("\n!/kit/tester/\n"), "{fresh}");
     // An older workspace has neither the file nor its entry.
-    let record = workspace.read(".handout.json").replace("\".ignore\"", "\"gone\"");
-    workspace.write(".handout.json", &record);
+    workspace.edit(".handout.json", "\".ignore\"", "\"gone\"");
     workspace.write(".ignore", "mine\n");
     workspace.update("");
     assert_eq!(workspace.read(".ignore"), "mine\n");
-    fs::remove_file(workspace.root().join(".ignore")).unwrap();
+    workspace.remove(".ignore");
     workspace.update("");
     assert_eq!(workspace.read(".ignore"), fresh);
 }
@@ -140,7 +137,7 @@ fn editor_settings_are_where_the_handbook_says_and_belong_to_the_student() {
     workspace.write(SETTINGS, "{}");
     workspace.update("");
     assert_eq!(workspace.read(SETTINGS), "{}");
-    fs::remove_file(workspace.root().join(SETTINGS)).unwrap();
+    workspace.remove(SETTINGS);
     workspace.update("");
     assert!(!workspace.has(SETTINGS));
 }
@@ -148,10 +145,8 @@ fn editor_settings_are_where_the_handbook_says_and_belong_to_the_student() {
 #[test]
 fn cargo_tests_only_the_labs() {
     let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
-    let mut cargo = std::process::Command::new("cargo");
-    cargo.args(["metadata", "--no-deps", "--format-version=1"]).current_dir(workspace.root());
-    let output = cargo.output().unwrap();
-    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let metadata = workspace.cargo("metadata --no-deps --format-version=1");
+    let metadata: serde_json::Value = serde_json::from_str(&metadata).unwrap();
     let mut tested = Vec::new();
     for package in metadata["packages"].as_array().unwrap() {
         for target in package["targets"].as_array().unwrap() {
@@ -164,6 +159,17 @@ fn cargo_tests_only_the_labs() {
     }
     tested.sort_unstable();
     assert_eq!(tested, ["kvraft", "kvsrv", "mapreduce", "raft", "shardctrler", "shardkv"]);
+}
+
+/// An editor or a student may build the whole workspace.
+#[test]
+fn no_build_of_a_workspace_compiles_the_library_for_snapshots() {
+    let workspace = Workspace::new("--year 2024 --with-solution kvsrv");
+    for build in ["test --workspace", "check --workspace --all-targets"] {
+        let mut cargo = workspace.command(env!("CARGO"), build);
+        cargo.args(["--locked", "--unit-graph", "-Zunstable-options"]).env("RUSTC_BOOTSTRAP", "1");
+        assert!(!cargo.exits(0).stdout.contains("snapbox"), "{build}");
+    }
 }
 
 #[test]

@@ -155,14 +155,11 @@ fn no_lines_of_a_solution_are_handed_out() {
         "2026",
     ] {
         let workspace = Workspace::new(&format!("--year {year}"));
-        for path in code_files(&workspace.root()).iter().filter(|path| !is_given(path)) {
+        for path in code_files(&workspace.root).iter().filter(|path| !is_given(path)) {
             for run in line_windows(path) {
                 if let Some(from) = solutions.get(&run) {
-                    leaks.push(format!(
-                        "{} has lines of {}:\n{run}",
-                        path.display(),
-                        from.display()
-                    ));
+                    let [path, from] = [path, from].map(|it| it.display());
+                    leaks.push(format!("{path} has lines of {from}:\n{run}"));
                 }
             }
         }

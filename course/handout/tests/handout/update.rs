@@ -2,13 +2,13 @@
 
 use std::fs::File;
 use std::path::Path;
-use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 
 use handout::record::Record;
 use serde_json::{Map, Value};
 
-use crate::support::{Workspace, run_handout};
+use crate::common::assert_contains;
+use crate::support::Workspace;
 
 /// Changes a file and its recorded hash, as if it came from an older kit.
 pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
@@ -17,7 +17,7 @@ pub(crate) fn make_outdated(workspace: &Workspace, name: &str) {
 
 fn set_old_text(workspace: &Workspace, name: &str, text: &str) {
     workspace.write(name, text);
-    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    let mut record = workspace.json(".handout.json");
     let table = if record["kit"].get(name).is_some() { "kit" } else { "skeletons" };
     record[table][name] = workspace.git(&format!("hash-object {name}")).trim().into();
     workspace.write(".handout.json", &format!("{record:#}"));
@@ -36,7 +36,7 @@ fn an_update_keeps_the_files_of_the_student() {
     // Git does not have the original of this one.
     set_old_text(&workspace, "labrpc/src/lib.rs", "one\ntwo\n");
     workspace.write("labrpc/src/lib.rs", "one \ntwo\n\n");
-    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    workspace.update("");
     assert_eq!(workspace.read(".lab-update/1/kit/tester/src/lib.rs"), "\tan older text");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), newest);
     assert_eq!(workspace.read("raft/src/raft.rs"), "// my own Raft\n");
@@ -46,14 +46,14 @@ fn an_update_keeps_the_files_of_the_student() {
 #[test]
 fn an_update_does_not_depend_on_the_hash_algorithm() {
     let workspace = Workspace::new("--lab raft");
-    std::fs::remove_dir_all(workspace.root().join(".git")).unwrap();
+    workspace.remove(".git");
     workspace.git("init --object-format=sha256");
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
     assert!(!workspace.update("").contains("raft.rs"));
 
     // Under Git 3, earlier releases recorded SHA-256 hashes.
     workspace.write("raft/src/raft.rs", "// an older skeleton\n");
-    let mut record: Value = serde_json::from_str(&workspace.read(".handout.json")).unwrap();
+    let mut record = workspace.json(".handout.json");
     for table in ["kit", "skeletons"] {
         let files = record[table].as_object_mut().unwrap();
         let names = Vec::from_iter(files.keys().cloned()).join(" ");
@@ -69,16 +69,15 @@ fn an_update_stops_at_a_changed_file_of_the_kit() {
     let workspace = Workspace::new("--lab raft");
     make_outdated(&workspace, "kit/tester/src/lib.rs");
     workspace.write("kit/labrt/src/lib.rs", "// changed\n");
-    let (status, message) = run_handout(&workspace.root(), "--update");
-    assert_eq!(status, Some(2));
+    let message = workspace.try_update("").error();
     assert!(message.starts_with("error: kit/labrt/src/lib.rs belongs to the kit"), "{message}");
     assert_eq!(workspace.read("kit/tester/src/lib.rs"), "an older text\n", "nothing was changed");
 
     workspace.write("rustfmt.toml", "# changed\n");
-    let (_, message) = run_handout(&workspace.root(), "--update");
+    let message = workspace.try_update("").error();
     let (_, names) = message.split_once("out of the workspace, and run this again: ").unwrap();
     for name in names.trim().split(", ") {
-        std::fs::remove_file(workspace.root().join(name)).unwrap();
+        workspace.remove(name);
     }
     workspace.update("");
     assert_eq!(workspace.git("status --porcelain"), "");
@@ -97,7 +96,7 @@ fn the_records_of_the_releases_are_read() {
     ] {
         let workspace = Workspace::new("--year 2024 --lab raft");
         workspace.write(".handout.json", stored);
-        Record::read(&workspace.root()).unwrap().write(&workspace.root()).unwrap();
+        Record::read(&workspace.root).unwrap().write(&workspace.root).unwrap();
         let parse = |text: &str| serde_json::from_str::<Map<String, Value>>(text).unwrap();
         let written = parse(&workspace.read(".handout.json"));
         let mut fields = parse(stored);
@@ -107,10 +106,10 @@ fn the_records_of_the_releases_are_read() {
 
         workspace.write(".handout.json", stored);
         workspace.write("rustfmt.toml", "# changed\n");
-        let (_, message) = run_handout(&workspace.root(), "--update");
+        let message = workspace.try_update("").error();
         assert!(message.starts_with("error: rustfmt.toml belongs to the kit"), "{message}");
         workspace.git("checkout rustfmt.toml");
-        assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+        workspace.update("");
         let start = "{\n  \"format\": 1,\n  \"year\": 2024,\n  \"labs\": [\n    \"raft\"\n  ],";
         assert!(workspace.read(".handout.json").starts_with(start));
     }
@@ -120,8 +119,7 @@ fn the_records_of_the_releases_are_read() {
 fn a_record_of_a_later_format_is_refused() {
     let workspace = Workspace::new("--lab raft");
     workspace.write(".handout.json", r#"{"format": 2, "editions": []}"#);
-    let (status, message) = run_handout(&workspace.root(), "--update");
-    assert_eq!((status, message.lines().count()), (Some(2), 1), "{message}");
+    let message = workspace.try_update("").error();
     assert!(message.contains("has the format 2, but"), "{message}");
 }
 
@@ -129,25 +127,20 @@ fn a_record_of_a_later_format_is_refused() {
 #[test]
 fn an_update_moves_the_kit_and_keeps_what_the_student_has_put_there() {
     let workspace = Workspace::new("--year 2026 --lab raft");
-    let root = workspace.root();
     let mut record = workspace.read(".handout.json").replace("\"kit/", "\"");
-    for entry in std::fs::read_dir(root.join("kit")).unwrap().map(Result::unwrap) {
-        std::fs::rename(entry.path(), root.join(entry.file_name())).unwrap();
-    }
-    let chapters = root.join("book/src/labs");
-    std::fs::rename(chapters.join("raft-2a.md"), chapters.join("paxos.md")).unwrap();
+    workspace.names("kit").iter().for_each(|name| workspace.rename(&format!("kit/{name}"), name));
+    workspace.rename("book/src/labs/raft-2a.md", "book/src/labs/paxos.md");
     record = record.replace("labs/raft-2a.md", "labs/paxos.md");
     workspace.write(".handout.json", &record);
     workspace.write("docs/notes.md", "my notes\n");
     workspace.write("kit/course.toml", "my plan\n");
 
-    let (status, message) = run_handout(&root, "--update");
-    assert_eq!(status, Some(2));
+    let message = workspace.try_update("").error();
     assert!(message.contains("the path of your file kit/course.toml: move"), "{message}");
     assert!(workspace.has("labrt") && !workspace.has("kit/labrt"), "nothing was changed");
 
-    std::fs::rename(root.join("kit/course.toml"), root.join("kit/plan")).unwrap();
-    assert_eq!(run_handout(&root, "--update"), (Some(0), String::new()));
+    workspace.rename("kit/course.toml", "kit/plan");
+    workspace.update("");
     assert_eq!(workspace.git("diff --name-only HEAD"), "");
     assert_eq!(workspace.git("ls-files --others --exclude-standard"), "docs/notes.md\nkit/plan\n");
     assert!(!workspace.has("labrt"));
@@ -161,7 +154,7 @@ fn only_unedited_labs_get_fixes() {
         make_outdated(&workspace, file);
     }
     workspace.write("raft/src/raft.rs", "// my own Raft\n");
-    std::fs::remove_file(workspace.root().join("kvraft/src/server.rs")).unwrap();
+    workspace.remove("kvraft/src/server.rs");
     let text = workspace.update("");
     assert_eq!(workspace.read("kvsrv/src/lib.rs"), fixed);
     assert!(text.contains("New from the kit: kvsrv/src/lib.rs\n"), "{text}");
@@ -177,18 +170,14 @@ fn only_unedited_labs_get_fixes() {
 fn an_added_file_or_a_stash_keeps_a_lab_and_a_restored_file_is_named() {
     let workspace = Workspace::new("--lab kvraft");
     workspace.write("kvraft/src/server.rs", "mine");
-    workspace.git("-c user.name=labs -c user.email=l@x stash");
+    workspace.git("stash");
     workspace.write("raft/src/log.rs", "mine");
     let skeletons = ["raft/src/lib.rs", "kvraft/src/lib.rs"];
     skeletons.iter().for_each(|name| make_outdated(&workspace, name));
     workspace.git("rm rustfmt.toml");
     let text = workspace.update("");
     assert_eq!(skeletons.map(|name| workspace.read(name)), ["an older text\n"; 2]);
-    assert!(
-        text.contains("Restored: rustfmt.toml\n")
-            && text.contains("kvraft: stash@{0} has your work"),
-        "{text}"
-    );
+    assert_contains(&text, &["Restored: rustfmt.toml\n", "kvraft: stash@{0} has your work"]);
 }
 
 /// The solution of kvraft has `clerk.rs` in place of the skeleton's `client.rs`.
@@ -203,17 +192,11 @@ fn a_solution_with_other_files_than_its_skeleton_gets_fixes() {
     assert!(text.contains(notice) && !text.contains("ADDRESS"), "{text}");
 }
 
-fn remove_crates(workspace: &Workspace, names: &str) {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.args(["remove", "--offline", "--quiet", "-p", "raft"]).args(names.split(' '));
-    assert!(cargo.current_dir(workspace.root()).status().unwrap().success());
-}
-
 #[test]
 fn cargo_remove_leaves_the_top_manifest_alone() {
     for options in ["--lab raft", "--year 2026"] {
         let workspace = Workspace::new(options);
-        remove_crates(&workspace, "bytes crossbeam-channel lazy_static log parking_lot rand");
+        workspace.cargo("remove -p raft bytes crossbeam-channel lazy_static log parking_lot rand");
         assert_eq!(workspace.git("diff --name-only"), "Cargo.lock\nraft/Cargo.toml\n", "{options}");
     }
 }
@@ -229,22 +212,19 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
         let copy = "kit/originals/workspace.toml";
         if is_committed {
             workspace.git(&format!("rm --quiet {copy}"));
-            workspace.git("-c user.name=labs -c user.email=l@x commit --no-gpg-sign -am Older");
+            workspace.git("commit --no-gpg-sign -am Older");
         } else {
-            std::fs::remove_dir_all(workspace.root().join(".git")).unwrap();
+            workspace.remove(".git");
             workspace.git("init");
             set_old_text(&workspace, copy, &older);
         }
         // An older workspace has no package that keeps these lines.
         let pins = workspace.read("kit/pins/Cargo.toml");
         workspace.write("kit/pins/Cargo.toml", pins.split_once("[target").unwrap().0);
-        remove_crates(&workspace, "lazy_static");
+        workspace.cargo("remove -p raft lazy_static");
         workspace.write("kit/pins/Cargo.toml", &pins);
         let pruned = workspace.read("Cargo.toml");
-        assert!(
-            !pruned.contains("\nlazy-static = ") && !pruned.contains("\nwinnow = "),
-            "{pruned}"
-        );
+        assert!(!pruned.contains("\nlazy-static = ") && !pruned.contains("\nwinnow = "));
 
         for edited in [
             pruned.replace("# The usual", "# My note.\n# The usual"),
@@ -252,7 +232,7 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
             pruned.replace("lto = \"off\"\n", ""),
         ] {
             workspace.write("Cargo.toml", &edited);
-            let changed = Record::read(&workspace.root()).unwrap().changed(&workspace.root(), &[]);
+            let changed = Record::read(&workspace.root).unwrap().changed(&workspace.root, &[]);
             assert_eq!(changed.unwrap(), [Path::new("Cargo.toml")]);
         }
         let formatted = pruned.replace(" = ", "  = ").replace("\"]", "\",\n]") + "\n";
@@ -276,7 +256,7 @@ fn an_update_writes_only_the_files_that_change() {
     let workspace = Workspace::new("--lab raft");
     make_outdated(&workspace, "kit/tester/src/lib.rs");
     let files = workspace.git("ls-files");
-    let open = |name| File::options().append(true).open(workspace.root().join(name)).unwrap();
+    let open = |name| File::options().append(true).open(workspace.path(name)).unwrap();
     let long_ago = UNIX_EPOCH + Duration::from_secs(1_000_000);
     files.lines().for_each(|name| open(name).set_modified(long_ago).unwrap());
     workspace.update("");
@@ -288,24 +268,17 @@ fn an_update_writes_only_the_files_that_change() {
 #[test]
 fn cargo_tests_the_students_own_packages_after_an_update() {
     let workspace = Workspace::new("--lab raft");
-    let cargo = |arguments: &str| {
-        let mut cargo = Command::new(env!("CARGO"));
-        let output = cargo.args(arguments.split(' ')).current_dir(workspace.root()).output();
-        let output = output.unwrap();
-        assert!(output.status.success(), "{output:?}");
-        String::from_utf8(output.stdout).unwrap()
-    };
     // `cargo new` adds the member to the top manifest. A path dependency needs no such line.
-    cargo("new --lib raft/util");
+    workspace.cargo("new --lib raft/util");
     workspace.git("checkout Cargo.toml");
-    cargo("add --offline --package raft --path raft/util");
-    cargo("new --lib notes");
+    workspace.cargo("add --package raft --path raft/util");
+    workspace.cargo("new --lib notes");
     for (arguments, expected) in
         [("", "notes raft util"), ("--lab kvraft", "kvraft notes raft util")]
     {
         let text = workspace.update(arguments);
         assert!(text.contains("for `cargo test`: notes, raft/util\n"), "{text}");
-        let tested = cargo("tree --offline --depth 0 --edges normal");
+        let tested = workspace.cargo("tree --depth 0 --edges normal");
         let tested = tested.lines().filter_map(|line| line.split_whitespace().next());
         assert_eq!(Vec::from_iter(tested).join(" "), expected);
     }
@@ -330,8 +303,7 @@ fn a_file_without_a_recorded_hash_counts_as_edited() {
     let workspace = Workspace::new("--lab raft");
     workspace.write("raft/src/lib.rs", "an older skeleton\n");
     workspace.git("-c user.name=labs -c user.email=labs@localhost commit --amend -a --no-edit");
-    let record = workspace.read(".handout.json").replace("\"skeletons\"", "\"unknown\"");
-    workspace.write(".handout.json", &record);
+    workspace.edit(".handout.json", "\"skeletons\"", "\"unknown\"");
     for _ in 0..2 {
         workspace.update("");
         assert_eq!(workspace.read("raft/src/lib.rs"), "an older skeleton\n");
@@ -342,7 +314,6 @@ fn a_file_without_a_recorded_hash_counts_as_edited() {
 fn a_new_lab_or_solution_replaces_no_work() {
     let workspace = Workspace::new("--lab raft");
     workspace.write("raft/src/raft.rs", "mine");
-    std::fs::create_dir_all(workspace.root().join("kvraft/src")).unwrap();
     workspace.write("kvraft/src/server.rs", "mine");
     workspace.write("shardctrler", "mine");
     let before = workspace.git("status --porcelain");
@@ -351,8 +322,7 @@ fn a_new_lab_or_solution_replaces_no_work() {
         ("--lab kvraft", "kvraft/src/server.rs"),
         ("--lab shardctrler", "shardctrler"),
     ] {
-        let (status, message) = run_handout(&workspace.root(), &format!("--update {arguments}"));
-        assert_eq!(status, Some(2));
+        let message = workspace.try_update(arguments).error();
         assert!(message.contains(&format!("your file {file}: move")), "{message}");
         assert_eq!(workspace.git("status --porcelain"), before);
     }
@@ -380,10 +350,9 @@ fn an_interrupted_update_loses_nothing_and_can_be_repeated() {
     let manifest = workspace.read("raft/Cargo.toml").replace("log.workspace = true", "# mine");
     workspace.write("raft/Cargo.toml", &manifest);
     for file in ["kit/originals/.README.txt", "raft/.Cargo.toml", "..handout.json"] {
-        let obstacle = workspace.root().join(format!("{file}.unfinished"));
+        let obstacle = workspace.path(&format!("{file}.unfinished"));
         std::fs::create_dir(&obstacle).unwrap();
-        let (status, message) = run_handout(&workspace.root(), "--update --lab kvraft");
-        assert!(status == Some(2) && message.contains("cannot write"), "{file}: {message}");
+        workspace.try_update("--lab kvraft").assert_stderr(2, &["cannot write"]);
         assert!(workspace.read("raft/Cargo.toml").contains("# mine"));
         std::fs::remove_dir(obstacle).unwrap();
     }
@@ -404,6 +373,6 @@ fn an_update_keeps_the_students_tests_and_restores_their_module() {
     assert_eq!(own.map(|name| workspace.read(name)), ["my text\n"; 3]);
 
     workspace.git(&format!("rm -f {module} {example}"));
-    assert_eq!(run_handout(&workspace.root(), "--update"), (Some(0), String::new()));
+    workspace.update("");
     assert!(workspace.read(module).contains("fn my_example") && !workspace.has(example));
 }

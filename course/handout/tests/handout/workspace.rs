@@ -1,12 +1,16 @@
 //! Checks which files a generated workspace contains.
 
-use crate::support::{Workspace, handout_output, repo_root};
+use crate::support::{CommandExt, Folder, Workspace, handout, repo_root};
 
 #[test]
-fn the_program_prints_the_year_that_it_chose() {
-    let scratch = tempfile::tempdir().unwrap();
-    let output = handout_output(&format!("--lab raft {}", scratch.path().display()));
-    assert!(output.contains(" is ready (year 2023): "), "{output}");
+fn the_program_accepts_an_empty_folder_and_prints_the_year_that_it_chose() {
+    // A folder that the Finder has shown is still empty.
+    let folder = Folder::new(&[(".DS_Store", "")]);
+    let output = handout("--lab raft").arg(&folder.root).exits(0);
+    assert!(
+        output.stdout.contains(" is ready (year 2023): ") && output.stderr.is_empty(),
+        "{output:#?}"
+    );
 }
 
 #[test]
@@ -61,10 +65,7 @@ fn a_workspace_has_the_tools_but_no_maintainer_files() {
 fn no_harness_library_depends_on_a_lab() {
     let workspace = Workspace::new("--year 2026");
     for library in ["raft-harness", "kvraft1-harness", "shardkv1-harness"] {
-        let mut cargo = std::process::Command::new(env!("CARGO"));
-        cargo.args(["tree", "--offline", "--prefix=none", "-p", library]);
-        let tree = cargo.current_dir(workspace.root()).output().unwrap().stdout;
-        let tree = String::from_utf8(tree).unwrap();
+        let tree = workspace.cargo(&format!("tree --prefix=none -p {library}"));
         let packages = Vec::from_iter(tree.lines().flat_map(|line| line.split(' ').next()));
         assert!(packages.contains(&"tester"), "{tree}");
         assert!(packages.iter().all(|it| catalog::course::Lab::of(it).is_none()), "{tree}");
@@ -101,7 +102,7 @@ fn given_files_are_copies_that_belong_to_the_student() {
         let copy = workspace.read("shardkv1/src/shardcfg.rs");
         assert_eq!(copy, std::fs::read_to_string(&given).unwrap());
         assert!(!workspace.read("shardkv1/src/lib.rs").contains("#[path"));
-        let record = handout::record::Record::read(&workspace.root()).unwrap();
+        let record = handout::record::Record::read(&workspace.root).unwrap();
         assert!(record.kit_files().all(|file| !file.starts_with("shardkv1/src")));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use super::fixture::{Folder, class_and_student};
+use super::fixture::class_and_student;
 use super::{RAFT, TEST};
 
 #[test]
@@ -36,11 +36,9 @@ fn moved_and_deleted_files_stay_so_unless_they_are_provided() {
     student.write("raft/tests/raft/mine/mod.rs", "mine");
     student.commit();
     let text = student.update("../class");
-    assert!(
-        text.contains(&format!("Restored the missing .github/ci.yml, {TEST} Updated 2")),
-        "{text}"
-    );
-    assert!(own.split(' ').all(|name| !student.0.join(name).exists()));
+    let restored = format!("Restored the missing .github/ci.yml, {TEST} Updated 2");
+    assert!(text.contains(&restored), "{text}");
+    assert!(own.split(' ').all(|name| !student.has(name)));
 
     student.remove(TEST);
     student.write("raft/tests/raft/election/mod.rs", "mine");
@@ -56,7 +54,7 @@ fn a_file_that_the_class_brings_back_or_a_lab_without_files_is_no_deletion() {
     student.update("../class");
     class.write(RAFT, "back");
     class.commit();
-    fs::remove_dir_all(student.0.join("kvraft")).unwrap();
+    student.remove("kvraft");
     student.update("../class");
     assert_eq!(student.differences(&class), "");
 }
@@ -64,10 +62,8 @@ fn a_file_that_the_class_brings_back_or_a_lab_without_files_is_no_deletion() {
 #[test]
 fn a_pointer_of_git_lfs_is_skipped_with_a_warning() {
     let (_top, class, student) = class_and_student();
-    class.write(
-        "staff/notes",
-        "version https://git-lfs.github.com/spec/v1\noid sha256:12\nsize 9\n",
-    );
+    let pointer = "version https://git-lfs.github.com/spec/v1\noid sha256:12\nsize 9\n";
+    class.write("staff/notes", pointer);
     class.commit();
     let text = student.update("../class");
     assert_eq!(text, "warning: an update cannot copy the class's staff/notes Up to date.");
@@ -80,8 +76,8 @@ fn a_file_stays_if_its_name_changes_only_in_case() {
     class.commit();
     // Unless the file system ignores case, second names make it look like one that does.
     for (name, other) in [(".handout.json", ".HANDOUT.JSON"), ("staff/notes", "staff/Notes")] {
-        if !student.0.join(other).exists() {
-            fs::hard_link(student.0.join(name), student.0.join(other)).unwrap();
+        if !student.has(other) {
+            fs::hard_link(student.path(name), student.path(other)).unwrap();
         }
     }
     assert_eq!(student.update("../class"), "Up to date.");
@@ -93,8 +89,8 @@ fn a_file_stays_if_its_name_changes_only_in_case() {
 
 #[test]
 fn the_settings_of_the_students_repository_apply_to_the_fetch() {
-    let (_top, Folder(class), student) = class_and_student();
+    let (_top, class, student) = class_and_student();
     student.git("init");
-    student.git(&format!("config url.{}.insteadOf unreachable::labs", class.display()));
+    student.git(&format!("config url.{}.insteadOf unreachable::labs", class.root.display()));
     assert_eq!(student.update("unreachable::labs"), "Up to date.");
 }

@@ -10,7 +10,7 @@ fn a_wrong_repository_or_lab_is_refused() {
     student.refuses("../class --take paxos", "no lab `paxos`: choose from kvraft, raft");
     student.write("Cargo.toml", "[workspace\n");
     student.refuses("../class", "Cargo.toml:1: ");
-    let other = Folder(top.path().join("other"));
+    let other = Folder::at(top.path("other"));
     other.write("notes", "");
     other.git("init");
     student.refuses("../other", "not the repository of a class");
@@ -34,14 +34,14 @@ fn unresolved_conflicts_are_refused() {
         folder.write(RAFT, text);
         folder.commit();
     }
-    assert!(!student.try_git("pull --no-rebase").status.success());
+    student.try_git("pull --no-rebase").exits(1);
     student.refuses("../class", "raft/src/raft.rs has an unresolved conflict");
 
     // The workspace is a subfolder of the repository.
-    let outer = Folder(student.0.with_file_name("outer"));
+    let outer = Folder::at(student.root.with_file_name("outer"));
     outer.write("notes", "");
     class.git("clone . ../outer/labs");
-    std::fs::remove_dir_all(outer.0.join("labs/.git")).unwrap();
+    outer.remove("labs/.git");
     outer.git("init --initial-branch=first");
     outer.commit();
     for (command, text) in [("switch --create second", "one"), ("switch first", "other")] {
@@ -49,8 +49,8 @@ fn unresolved_conflicts_are_refused() {
         outer.write(&format!("labs/{RAFT}"), text);
         outer.commit();
     }
-    assert!(!outer.try_git("merge second").status.success());
-    let inner = Folder(outer.0.join("labs"));
+    outer.try_git("merge second").exits(1);
+    let inner = Folder::at(outer.path("labs"));
     inner.refuses("../../class", "raft/src/raft.rs has an unresolved conflict");
 }
 
@@ -85,10 +85,10 @@ fn nothing_is_written_through_a_link() {
     let (top, class, student) = class_and_student();
     class.write(TEST, "new");
     class.commit();
-    let outside = top.path().join("outside");
-    fs::create_dir(student.0.join(".lab-update")).unwrap();
+    let outside = top.path("outside");
+    fs::create_dir(student.path(".lab-update")).unwrap();
     for name in [TEST, "raft/tests", "raft", ".lab-update"] {
-        let link = student.0.join(name);
+        let link = student.path(name);
         fs::rename(&link, &outside).unwrap();
         symlink(&outside, &link).unwrap();
         student.refuses("../class", &format!("error: {name} is a link"));
@@ -96,7 +96,7 @@ fn nothing_is_written_through_a_link() {
         fs::rename(&outside, &link).unwrap();
     }
     fs::write(&outside, "mine").unwrap();
-    symlink(&outside, student.0.join("raft/tests/raft/.election.rs.unfinished")).unwrap();
+    symlink(&outside, student.path("raft/tests/raft/.election.rs.unfinished")).unwrap();
     student.update("../class");
     assert_eq!(fs::read_to_string(outside).unwrap(), "mine");
 }
@@ -125,10 +125,10 @@ fn no_message_or_tracked_file_has_the_token() {
     class.write(TEST, "new");
     class.commit();
     student.git("init");
-    let text = student.update(&format!("file://me:s3cret@{}", class.0.display()));
+    let text = student.update(&format!("file://me:s3cret@{}", class.root.display()));
     student.git("add --all");
     assert!(!text.contains("s3cret") && student.read(".lab-update/address").contains("s3cret"));
-    assert_eq!(student.try_git("grep --cached s3cret").status.code(), Some(1));
+    assert_eq!(student.try_git("grep --cached s3cret").status, Some(1));
 }
 
 #[test]

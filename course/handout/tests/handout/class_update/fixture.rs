@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::path::Path;
+use std::process::Command;
 
 use serde_json::json;
-use tempfile::TempDir;
+
+use crate::common::{self, CommandExt, Output};
 
 pub(super) const MANIFEST: &str = "[workspace]\nmembers = [\"raft\", \"kvraft\"]\n\
     default-members = [\"raft\", \"kvraft\"]\n\n[workspace.dependencies]\nlibc = \"0.2\"\n";
@@ -19,31 +20,30 @@ const OTHERS: &str = "Cargo.lock raft/src/lib.rs raft/src/raft.rs raft/tests/raf
 
 pub(super) type Files = BTreeMap<String, String>;
 
-/// A folder with a workspace.
-pub(super) struct Folder(pub(super) PathBuf);
+/// A folder with a workspace. Its Git ignores the developer's settings.
+pub(super) struct Folder(common::Folder);
+
+impl std::ops::Deref for Folder {
+    type Target = common::Folder;
+
+    fn deref(&self) -> &common::Folder {
+        &self.0
+    }
+}
 
 impl Folder {
-    pub(super) fn write(&self, name: &str, text: &str) {
-        fs::create_dir_all(self.0.join(name).parent().unwrap()).unwrap();
-        fs::write(self.0.join(name), text).unwrap();
-    }
-
-    pub(super) fn remove(&self, name: &str) {
-        fs::remove_file(self.0.join(name)).unwrap();
-    }
-
-    pub(super) fn read(&self, name: &str) -> String {
-        fs::read_to_string(self.0.join(name)).unwrap()
+    pub(super) fn at(root: impl AsRef<Path>) -> Self {
+        Folder(common::Folder::at(root.as_ref()))
     }
 
     /// Returns all files below a subfolder, also those of Git and those behind links.
     pub(super) fn files(&self, folder: &str) -> Files {
         let mut files = Files::new();
-        for entry in fs::read_dir(self.0.join(folder)).unwrap() {
+        for entry in fs::read_dir(self.path(folder)).unwrap() {
             let name = Path::new(folder).join(entry.unwrap().file_name());
             let name = name.to_str().unwrap().replace('\\', "/");
-            match fs::read(self.0.join(&name)) {
-                Ok(bytes) => _ = files.insert(name, String::from_utf8_lossy(&bytes).into_owned()),
+            match fs::read(self.path(&name)) {
+                Ok(bytes) => _ = files.insert(name, String::from_utf8_lossy_owned(bytes)),
                 Err(_) => files.extend(self.files(&name)),
             }
         }
@@ -63,14 +63,12 @@ impl Folder {
     pub(super) fn try_git(&self, arguments: &str) -> Output {
         let mut git = self.command("git");
         git.args(["-c", "user.name=labs", "-c", "user.email=l@x", "-c", "maintenance.auto=false"]);
-        git.args(arguments.split(' ')).output().unwrap()
+        git.args(arguments.split(' ')).run()
     }
 
     #[track_caller]
     pub(super) fn git(&self, arguments: &str) -> String {
-        let output = self.try_git(arguments);
-        assert!(output.status.success(), "{arguments}: {output:?}");
-        String::from_utf8(output.stdout).unwrap()
+        self.try_git(arguments).exits(0).stdout
     }
 
     pub(super) fn commit(&self) {
@@ -80,8 +78,8 @@ impl Folder {
 
     /// Returns a command for which Git knows no user, and has the default hash of Git 3.
     pub(super) fn command(&self, program: &str) -> Command {
-        let mut command = Command::new(program);
-        command.env("GIT_CONFIG_GLOBAL", self.0.join("../gitconfig")).current_dir(&self.0);
+        let mut command = self.0.command(program, "");
+        command.env("GIT_CONFIG_GLOBAL", self.path("../gitconfig"));
         command.env("GIT_CONFIG_NOSYSTEM", "1").env("GIT_DEFAULT_HASH", "sha256");
         // Without these, a login could ask the developer, or go through a proxy.
         command.env("GIT_TERMINAL_PROMPT", "0").env("GIT_ASKPASS", "").env("no_proxy", "*");
@@ -100,7 +98,7 @@ impl Folder {
     #[track_caller]
     pub(super) fn run(&self, command: &mut Command) -> (Option<i32>, String) {
         let before = self.files("");
-        let output = command.output().unwrap();
+        let output = command.run();
         let after = self.files("");
         for (name, text) in &before {
             let is_saved =
@@ -113,10 +111,10 @@ impl Folder {
         for (name, text) in after.iter().filter(|(name, _)| name.starts_with(".git/")) {
             assert!(before.get(name) == Some(text), "{name} is written");
         }
-        assert!(output.status.code() != Some(2) || before == after, "{output:?}");
-        let text = String::from_utf8([output.stderr, output.stdout].concat()).unwrap();
-        assert!(output.status.code() != Some(2) || text.lines().count() == 1, "{text}");
-        (output.status.code(), Vec::from_iter(text.split_whitespace()).join(" "))
+        assert!(output.status != Some(2) || before == after, "{output:?}");
+        let text = output.stderr + &output.stdout;
+        assert!(output.status != Some(2) || text.lines().count() == 1, "{text}");
+        (output.status, Vec::from_iter(text.split_whitespace()).join(" "))
     }
 
     #[track_caller]
@@ -159,14 +157,14 @@ impl Folder {
     /// Returns a clone with this name, next to this folder.
     pub(super) fn clone_as(&self, name: &str) -> Folder {
         self.git(&format!("clone . ../{name}"));
-        Folder(self.0.with_file_name(name))
+        Folder::at(self.root.with_file_name(name))
     }
 }
 
 /// Returns the folders `class` and `student`. The student has a download, without a repository.
-pub(super) fn class_and_student() -> (TempDir, Folder, Folder) {
-    let top = tempfile::tempdir().unwrap();
-    let [class, student] = ["class", "student"].map(|name| Folder(top.path().join(name)));
+pub(super) fn class_and_student() -> (common::Folder, Folder, Folder) {
+    let top = common::Folder::new(&[]);
+    let [class, student] = ["class", "student"].map(|name| Folder::at(top.path(name)));
     for name in PROVIDED.split(' ').chain(OTHERS.split(' ')) {
         class.write(name, &format!("{name}\n"));
     }

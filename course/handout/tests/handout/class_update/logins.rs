@@ -15,7 +15,7 @@ const OTHER: &str = "b3RoZXI6eA==";
 /// Serves a class's repository to each request with exactly one of the [`LOGINS`]. Returns the host.
 fn serve(class: &Folder) -> String {
     class.git("update-server-info");
-    let files = class.0.join(".git");
+    let files = class.path(".git");
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let host = listener.local_addr().unwrap().to_string();
     thread::spawn(move || {
@@ -54,7 +54,7 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
     let host = serve(&class);
     student.git("init --object-format=sha1");
     let repository_settings = student.read(".git/config");
-    let trace = top.path().join("trace");
+    let trace = top.path("trace");
 
     let stranger = helper("echo username=stranger; echo password=x");
     let right = helper(r#"echo username=me@school; echo \"password=$(git config my.token)\""#);
@@ -76,8 +76,8 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
         let script = format!("#!/bin/sh\nunset GIT_CONFIG_GLOBAL\nPATH='{search_path}' git \"$@\"");
         student.write("../old/git", &script);
         let mode = std::os::unix::fs::PermissionsExt::from_mode(0o755);
-        fs::set_permissions(top.path().join("old/git"), mode).unwrap();
-        search_paths.push(format!("{}/old:{search_path}", top.path().display()));
+        fs::set_permissions(top.path("old/git"), mode).unwrap();
+        search_paths.push(format!("{}/old:{search_path}", top.root.display()));
     }
     for (login, global, local) in [
         ("", &*stranger, &*right),
@@ -101,7 +101,7 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
         update.env("GIT_TRACE", &trace);
         for command in [&mut fetch, &mut update] {
             for path in &search_paths {
-                let output = command.env("HOME", top.path()).env("PATH", path).output().unwrap();
+                let output = command.env("HOME", &top.root).env("PATH", path).output().unwrap();
                 assert!(output.status.success(), "{address}\n{path}\n{global}{local}{output:?}");
             }
         }
@@ -127,16 +127,16 @@ fn an_interrupted_update_keeps_its_token_private_until_the_next_one_removes_it()
     use std::os::unix::fs::PermissionsExt;
 
     let (top, _class, student) = class_and_student();
-    let state = student.0.join(".lab-update");
+    let state = student.path(".lab-update");
     let mode = || state.metadata().unwrap().permissions().mode() & 0o777;
     student.git("init");
     let server = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://me:s3cret@{}/class", server.local_addr().unwrap());
-    let mut update = student.update_command(&address).env("TMPDIR", top.path()).spawn().unwrap();
+    let mut update = student.update_command(&address).env("TMPDIR", &top.root).spawn().unwrap();
     let connection = server.accept().unwrap();
     update.kill().unwrap();
     update.wait().unwrap();
-    let mut left = Folder(top.path().into()).files("");
+    let mut left = Folder::at(&top.root).files("");
     left.retain(|_, text| text.contains("s3cret"));
     assert!(!left.is_empty() && left.keys().all(|name| name.starts_with("student/.lab-update/")));
     assert_eq!(mode(), 0o700);

@@ -2,7 +2,7 @@
 
 use super::RAFT;
 use super::fixture::{Folder, class_and_student};
-use crate::support::Workspace;
+use crate::support::{CommandExt, Workspace};
 
 const HAS_WORK: &str = "raft: stash@{0} has your work.";
 
@@ -77,7 +77,7 @@ fn further_commits_and_branches_start_no_further_process() {
         student.write(RAFT, branch);
         student.commit();
         student.git("switch -");
-        let trace = top.path().join(branch);
+        let trace = top.path(branch);
         let (status, _) = student.run(student.update_command("../class").env("GIT_TRACE", &trace));
         assert_eq!(status, Some(0));
         processes.push(std::fs::read_to_string(trace).unwrap().matches("built-in: ").count());
@@ -97,8 +97,8 @@ fn work_in_another_worktree_keeps_its_lab() {
         let student = class.clone_as("clone");
         run_all(&student, "remote remove origin,worktree add --detach ../other");
         run_all(&student, "worktree add ../deleted");
-        std::fs::remove_dir_all(student.0.with_file_name("deleted")).unwrap();
-        let other = Folder(student.0.with_file_name("other"));
+        std::fs::remove_dir_all(student.root.with_file_name("deleted")).unwrap();
+        let other = Folder::at(student.root.with_file_name("other"));
         other.write(file, "mine");
         run_all(&other, commands);
         check_kept_until_taken(&class, &student, "/other");
@@ -118,7 +118,7 @@ fn commits_of_the_class_are_no_work() {
     draft("copied");
     class.git("clone --bare . ../fork");
     class.git("clone ../fork ../clone");
-    let student = Folder(class.0.with_file_name("clone"));
+    let student = Folder::at(class.root.with_file_name("clone"));
     draft("abandoned");
     class.write(RAFT, "solution");
     class.publish(2023, &["raft"]);
@@ -133,7 +133,7 @@ fn commits_of_the_class_are_no_work() {
 #[test]
 fn an_update_from_the_kit_counts_only_edits_on_a_remote() {
     let course = Workspace::new("--lab kvraft");
-    let class = Folder(course.root());
+    let class = Folder::at(&course.root);
     let student = class.clone_as("student");
     course.update("--with-solution kvraft");
     class.commit();
@@ -142,9 +142,7 @@ fn an_update_from_the_kit_counts_only_edits_on_a_remote() {
         class.commit();
         student.git("fetch");
         let mut update = student.command(env!("CARGO_BIN_EXE_handout"));
-        let output = update.args(["--update", "."]).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        let text = String::from_utf8(output.stdout).unwrap();
+        let text = update.args(["--update", "."]).exits(0).stdout;
         assert_eq!(text.contains("has your work"), is_work, "{text}");
     }
 }
@@ -174,9 +172,9 @@ fn work_that_git_cannot_read_stops_the_update() {
     student.write(".git/worktrees/other/index", "damaged");
     student.refuses("../class", "cannot look for your work");
 
-    let moved = Folder(student.0.with_file_name("moved"));
+    let moved = Folder::at(student.root.with_file_name("moved"));
     student.remove(".git/worktrees/other/index");
-    std::fs::rename(&student.0, &moved.0).unwrap();
+    std::fs::rename(&student.root, &moved.root).unwrap();
     assert!(moved.refuses("../class", "`git worktree repair`").contains("/other: not a git"));
     moved.git("worktree repair");
     moved.update("../class");
