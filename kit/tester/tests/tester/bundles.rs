@@ -27,7 +27,7 @@ struct BundleDir(tempfile::TempDir);
 
 impl BundleDir {
     fn new() -> Self {
-        BundleDir(tempfile::tempdir().expect("the system can create a folder"))
+        BundleDir(tempfile::tempdir().unwrap())
     }
 
     fn path(&self) -> &Path {
@@ -41,16 +41,8 @@ impl BundleDir {
 
     /// Returns the names of the entries in the folder, in alphabetical order.
     fn list(&self) -> Vec<String> {
-        let entries = fs::read_dir(self.path()).expect("the folder is readable");
-        let mut names: Vec<String> = entries
-            .map(|entry| {
-                entry
-                    .expect("the entry is readable")
-                    .file_name()
-                    .into_string()
-                    .expect("names are UTF-8")
-            })
-            .collect();
+        let entries = fs::read_dir(self.path()).unwrap().map(|entry| entry.unwrap().file_name());
+        let mut names = Vec::from_iter(entries.map(|name| name.into_string().unwrap()));
         names.sort();
         names
     }
@@ -70,13 +62,13 @@ impl BundleDir {
 
     /// The latest bundle's `bundle.json`.
     fn info(&self) -> Value {
-        serde_json::from_str(&self.read("bundle.json")).expect("the file is valid JSON")
+        serde_json::from_str(&self.read("bundle.json")).unwrap()
     }
 
     /// The events of the latest bundle.
     fn trace(&self) -> Vec<Value> {
         let trace = self.read("trace.jsonl");
-        trace.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
+        trace.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
 }
 
@@ -87,29 +79,22 @@ fn assert_failed(output: &ChildOutput, parts: &[&str]) {
 
 #[test]
 fn failed_run_leaves_a_complete_bundle() {
-    let (folder, report) =
-        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+    let (folder, report) = (BundleDir::new(), tempfile::NamedTempFile::new().unwrap());
     let child_test = folder.child_test().env("LAB_REPORT", report.path());
     let Some(output) = child_test.run(|| test("Test: a bundle", fails)) else { return };
     let name = "failed_run_leaves_a_complete_bundle-0x2a";
     assert_failed(&output, &["the helper went wrong\n", &format!("/{name}\n")]);
-    assert_eq!(
-        output.stderr.matches("the helper went wrong").count(),
-        1,
-        "the message is printed once"
-    );
+    assert_eq!(output.stderr.matches("the helper went wrong").count(), 1, "{}", output.stderr);
     assert_eq!(folder.list(), [name, "latest"]);
     assert_eq!(fs::read_link(folder.latest()).expect("`latest` is a link"), Path::new(name));
 
     let info = folder.info();
-    let entry: Value =
-        serde_json::from_str(&fs::read_to_string(report.path()).expect("the report is readable"))
-            .expect("the file is valid JSON");
+    let entry: Value = serde_json::from_str(&fs::read_to_string(report.path()).unwrap()).unwrap();
     assert_eq!((&info["format"], &info["servers"]), (&1.into(), &3.into()));
     assert_eq!((&info["seed"], &info["clock"]), (&"0x2a".into(), &"virtual".into()));
     assert_eq!((&info["hash"], &info["message"]), (&entry["hash"], &entry["panic"]));
     assert_eq!((&info["warning"], &info["title"]), (&Value::Null, &"Test: a bundle".into()));
-    let replay = info["replay"].as_str().expect("the field is a string");
+    let replay = info["replay"].as_str().unwrap();
     assert!(replay.starts_with("LAB_SEED=0x2a cargo test"), "{replay}");
     assert!(replay.contains(" -p tester bundles::"), "{replay}");
     let files = [
@@ -147,7 +132,7 @@ fn trace_names_server_thread_and_call_site() {
         return;
     }
     let trace = folder.trace();
-    assert!(trace.is_sorted_by_key(|event| event["t"].as_u64().expect("`t` is a number")));
+    assert!(trace.is_sorted_by_key(|event| event["t"].as_u64().unwrap()));
     let find = |kind: &str| {
         let found = trace.iter().find(|event| event["kind"] == kind);
         found.unwrap_or_else(|| panic!("no {kind}"))
@@ -155,7 +140,7 @@ fn trace_names_server_thread_and_call_site() {
     let persist = find("persist");
     assert_eq!((&persist["server"], &persist["state"]), (&0.into(), &1.into()));
     assert_eq!(persist["name"], "0/Counter.Get");
-    let site = persist["site"].as_str().expect("`site` is a string");
+    let site = persist["site"].as_str().unwrap();
     assert!(site.starts_with("kit/tester/tests/tester/counter.rs:"), "{site}");
     assert_eq!((&find("send")["server"], &find("send")["to"]), (&Value::Null, &0.into()));
     assert_eq!(find("request")["text"], "Counter.Get null  ");
@@ -221,7 +206,7 @@ fn bundle_is_replaced_as_a_whole() {
     let Some(first) = run() else { return };
     assert_failed(&first, &["the history is wrong\n", "runs=1 failures=1"]);
     let number = folder.read("drawn");
-    fs::write(folder.latest().join("old"), "").expect("the file is writable");
+    fs::write(folder.latest().join("old"), "").unwrap();
     run();
     assert_eq!(folder.read("drawn"), number, "the same seed draws the same number");
     assert!(!folder.latest().join("old").exists());
@@ -232,7 +217,7 @@ fn bundle_is_replaced_as_a_whole() {
 #[test]
 fn latest_is_replaced_only_if_it_is_a_link() {
     let folder = BundleDir::new();
-    fs::write(folder.latest(), "mine").expect("the file is writable");
+    fs::write(folder.latest(), "mine").unwrap();
     let Some(output) = folder.child_test().run(|| test("Test: latest", fails)) else { return };
     assert_failed(&output, &["\nbundle ", ": could not update `latest`: not a symlink"]);
     assert_eq!(fs::read_to_string(folder.latest()).expect("`latest` is a file"), "mine");
@@ -248,8 +233,7 @@ fn run_that_hangs_leaves_a_bundle() {
             None => sleep(Duration::from_secs(1)),
         }
     };
-    let (folder, report) =
-        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+    let (folder, report) = (BundleDir::new(), tempfile::NamedTempFile::new().unwrap());
     let limit = || folder.child_test().env("LAB_LIMIT", "100");
     // The report at the time limit resolves backtraces, which may take longer than this.
     let spins = limit().env("SPINS", "1").env("LAB_WATCHDOG", "0.2");
@@ -258,13 +242,10 @@ fn run_that_hangs_leaves_a_bundle() {
         let Some(output) = child_test.run(|| test("Test: hangs", body)) else { return };
         assert_failed(&output, &[message, "--- FAIL: bundles::run_that_hangs", "\nbundle "]);
         let info = folder.info();
-        assert!(
-            info["message"].as_str().expect("the field is a string").starts_with(message),
-            "{info}"
-        );
+        assert!(info["message"].as_str().unwrap().starts_with(message), "{info}");
         assert_eq!(info["warning"], Value::Null);
     }
-    let entries = fs::read_to_string(report.path()).expect("the report is readable");
+    let entries = fs::read_to_string(report.path()).unwrap();
     assert_eq!(entries.matches(r#""verdict":"failed""#).count(), 2, "{entries}");
 }
 
@@ -285,21 +266,17 @@ fn assert_overflow_is_reported(recurse_forever: fn() -> u64) {
         thread::spawn(recurse_forever).join().expect("the thread never ends");
         drop(cluster);
     };
-    let (folder, report) =
-        (BundleDir::new(), tempfile::NamedTempFile::new().expect("the system can create a file"));
+    let (folder, report) = (BundleDir::new(), tempfile::NamedTempFile::new().unwrap());
     let child_test = folder.child_test().env("LAB_REPORT", report.path());
     let Some(output) = child_test.run(|| test("Test: overflows", body)) else { return };
     let message = "stack overflow in simulated thread ";
     assert_failed(&output, &[message, "--- FAIL: bundles::", "\nbundle "]);
     let info = folder.info();
-    assert!(
-        info["message"].as_str().expect("the field is a string").starts_with(message),
-        "{info}"
-    );
+    assert!(info["message"].as_str().unwrap().starts_with(message), "{info}");
     assert_eq!(info["warning"], Value::Null);
     assert!(folder.read("servers.txt").contains("S0 alive=true"));
     assert!(folder.list().iter().all(|name| !name.starts_with(".draft")), "{:?}", folder.list());
-    let entries = fs::read_to_string(report.path()).expect("the report is readable");
+    let entries = fs::read_to_string(report.path()).unwrap();
     assert_eq!(entries.matches(r#""verdict":"failed""#).count(), 1, "{entries}");
 }
 
@@ -345,9 +322,8 @@ fn bundle_that_cannot_be_written_is_reported() {
         ctx.report().attach("trouble", || {
             // Makes writing `servers.txt` fail, as on a full disk.
             let folder = std::env::var("LAB_BUNDLE").expect("LAB_BUNDLE is set");
-            for draft in fs::read_dir(folder).expect("the folder is readable").flatten() {
-                fs::create_dir(draft.path().join("new/servers.txt"))
-                    .expect("the draft is writable");
+            for draft in fs::read_dir(folder).unwrap().flatten() {
+                fs::create_dir(draft.path().join("new/servers.txt")).unwrap();
             }
             Vec::new()
         });

@@ -17,7 +17,7 @@ use tempfile::TempDir;
 use tester::unstable::programs;
 use tester::{Context, fail, wait_for};
 
-use crate::failure_grouping::{lab_command, open_terminal};
+use crate::failure_grouping::lab_command;
 
 const LIMIT: Duration = Duration::from_secs(100);
 
@@ -123,7 +123,7 @@ impl Suite {
         let [lab, tmp] = ["lab", "tmp"].map(|name| workspace.path().join(name));
         fs::create_dir(&lab).and_then(|()| fs::create_dir(&tmp)).unwrap();
         fs::write(workspace.path().join(".handout.json"), r#"{"year": 2023}"#).unwrap();
-        let (mut user, program) = open_terminal();
+        let (mut user, program) = crate::terminal::open(80);
         let mut command = lab_command(&format!("early_stop::{module}::"));
         for name in
             ["CI", "LAB_FINISH", "LAB_LIMIT", "LAB_RUNS", "LAB_SWEEP", "RUST_TEST_NOCAPTURE"]

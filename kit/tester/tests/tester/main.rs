@@ -34,4 +34,7 @@ mod stale_build;
 mod summary;
 mod systematic;
 mod teardown;
+#[cfg(unix)]
+#[path = "../../../../scripts/tests/common/terminal.rs"]
+mod terminal;
 mod values;

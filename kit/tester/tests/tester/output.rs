@@ -34,15 +34,14 @@ fn panics(ctx: &Context, message: &str) {
 
 /// Creates a file for `LAB_REPORT`, and returns it with its name.
 fn report_file() -> (tempfile::TempPath, String) {
-    let file =
-        tempfile::NamedTempFile::new().expect("the system can create a file").into_temp_path();
-    let name = file.to_str().expect("the file name is UTF-8").to_owned();
+    let file = tempfile::NamedTempFile::new().unwrap().into_temp_path();
+    let name = file.to_str().unwrap().to_owned();
     (file, name)
 }
 
 fn read_report(name: &str) -> Vec<serde_json::Value> {
-    let text = fs::read_to_string(name).expect("the report is readable");
-    text.lines().map(|line| serde_json::from_str(line).expect("each line is JSON")).collect()
+    let text = fs::read_to_string(name).unwrap();
+    text.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
 }
 
 fn field_values(entries: &[serde_json::Value], field: &str) -> Vec<serde_json::Value> {
@@ -537,7 +536,7 @@ fn rust_log_allows_a_logger_that_uses_try_init() {
 
 #[test]
 fn a_test_keeps_its_own_logger() {
-    let bundles = tempfile::tempdir().expect("the system can create a folder");
+    let bundles = tempfile::tempdir().unwrap();
     for (name, value) in [("VERBOSE", "1".as_ref()), ("LAB_BUNDLE", bundles.path().as_os_str())] {
         let Some(output) = ChildTest::new().env(name, value).arg("--nocapture").run(|| {
             env_logger::builder().filter_level(log::LevelFilter::Info).init();
@@ -560,11 +559,7 @@ fn debug_lines_do_not_affect_the_run() {
         let child_test = ChildTest::new().env("VERBOSE", verbose).env("LAB_REPORT", &name);
         let output = child_test.run(|| test("Test", |ctx| make_calls(ctx, 4)))?;
         assert!(output.passed());
-        fs::read_to_string(&name)
-            .expect("the report is readable")
-            .split("\"hash\"")
-            .nth(1)
-            .map(str::to_owned)
+        fs::read_to_string(&name).unwrap().split("\"hash\"").nth(1).map(str::to_owned)
     };
     let Some(silent) = hash("0") else { return };
     assert_eq!(hash("2"), Some(silent));
@@ -619,7 +614,7 @@ fn failures_are_reported_with_message_and_location() {
     assert_eq!(field_values(&entries, "ops"), [0, 0]);
     assert_eq!(entries[1]["panic"], "the body went wrong");
     assert_eq!(entries[1]["finding"]["diagnosis"]["sentence"], "the body went wrong");
-    assert!(entries[1]["place"].as_str().expect("`place` is a string").contains("output.rs:"));
+    assert!(entries[1]["place"].as_str().unwrap().contains("output.rs:"));
 }
 
 #[test]
