@@ -145,7 +145,10 @@ impl Folder {
     /// Creates a temporary folder with these files.
     pub(crate) fn new(files: &[(&str, &str)]) -> Self {
         let temp = tempfile::tempdir().unwrap();
-        let folder = Folder { root: temp.path().canonicalize().unwrap(), temp: Some(temp) };
+        // The programs print canonical paths, but on Windows, Git and Cargo reject these.
+        let root =
+            if cfg!(unix) { temp.path().canonicalize().unwrap() } else { temp.path().into() };
+        let folder = Folder { root, temp: Some(temp) };
         files.iter().for_each(|(name, text)| folder.write(name, text));
         folder
     }

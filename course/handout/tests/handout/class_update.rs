@@ -106,13 +106,13 @@ fn the_top_manifest_keeps_own_members_and_dependencies() {
     assert_eq!(student.read("Cargo.toml"), expected);
     assert_eq!(student.update("../class"), "Up to date.");
 
-    student.write("Cargo.toml", &format!("{expected}[profile.dev]\ndebug = true\n"));
+    student.write("Cargo.toml", format!("{expected}[profile.dev]\ndebug = true\n"));
     assert!(student.update("../class").starts_with("Cargo.toml: replaced your edits, except"));
     assert_eq!(student.read("Cargo.toml"), expected);
 
     // The class drops a dependency that the student's lab uses.
     student.write("raft/Cargo.toml", "[dependencies]\nbytes.workspace = true\n");
-    class.write("Cargo.toml", &new.replace("bytes = \"0.2\"\n", ""));
+    class.write("Cargo.toml", new.replace("bytes = \"0.2\"\n", ""));
     class.publish(2023, &[]);
     student.update("../class");
     assert_eq!(student.read("Cargo.toml"), expected);
@@ -149,7 +149,7 @@ fn line_endings_are_no_edit_but_scripts_are_repaired() {
     class.commit();
     student.write("scripts/lab", "#!/bin/sh\n");
     for (name, text) in student.files("") {
-        student.write(&name, &text.replace('\n', "\r\n"));
+        student.write(&name, text.replace('\n', "\r\n"));
     }
     student.write("scripts/dstest", "#!/bin/sh\n");
     student.update("../class");
@@ -254,13 +254,13 @@ fn a_killed_update_loses_nothing_and_can_be_repeated() {
     let text_over = |blocks: usize| "x".repeat(blocks * 1024 + 1);
     for limit in [16, 64, 256, 1024] {
         let (_top, class, student) = class_and_student();
-        student.write(RAFT, &text_over(16));
+        student.write(RAFT, text_over(16));
         student.write("raft/src/log.rs", "mine");
         student.write("kvraft/src/client.rs", "mine");
-        class.write("raft/src/lib.rs", &text_over(64));
-        class.write(RAFT, &text_over(256));
+        class.write("raft/src/lib.rs", text_over(64));
+        class.write(RAFT, text_over(256));
         class.write("shardkv/Cargo.toml", "");
-        class.write("shardkv/src/lib.rs", &text_over(1024));
+        class.write("shardkv/src/lib.rs", text_over(1024));
         class.publish(2023, &["raft"]);
         let record = student.read(".handout.json");
 

@@ -22,10 +22,10 @@ fn old_workspace() -> Workspace {
     record["kit"].as_object_mut().unwrap().retain(|path, _| !path.starts_with("kit/labstd/"));
     workspace.remove("kit/labstd");
     for name in ["raft/Cargo.toml", "kvraft/Cargo.toml"] {
-        workspace.write(name, &without_facades(&workspace.read(name)));
+        workspace.write(name, without_facades(&workspace.read(name)));
         record["skeletons"][name] = workspace.git(&format!("hash-object {name}")).trim().into();
     }
-    workspace.write(".handout.json", &record.to_string());
+    workspace.write(".handout.json", record.to_string());
     for name in workspace.git("ls-files raft/src kvraft/src").lines() {
         make_outdated(&workspace, name);
     }

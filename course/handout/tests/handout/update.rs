@@ -20,7 +20,7 @@ fn set_old_text(workspace: &Workspace, name: &str, text: &str) {
     let mut record = workspace.json(".handout.json");
     let table = if record["kit"].get(name).is_some() { "kit" } else { "skeletons" };
     record[table][name] = workspace.git(&format!("hash-object {name}")).trim().into();
-    workspace.write(".handout.json", &format!("{record:#}"));
+    workspace.write(".handout.json", format!("{record:#}"));
 }
 
 #[test]
@@ -60,7 +60,7 @@ fn an_update_does_not_depend_on_the_hash_algorithm() {
         let hashes = workspace.git(&format!("hash-object {names}"));
         files.values_mut().zip(hashes.lines()).for_each(|(old, hash)| *old = hash.into());
     }
-    workspace.write(".handout.json", &record.to_string());
+    workspace.write(".handout.json", record.to_string());
     assert!(workspace.update("").contains("New from the kit: raft/src/raft.rs\n"));
 }
 
@@ -236,7 +236,7 @@ fn an_update_undoes_what_tools_did_to_the_top_manifest() {
             assert_eq!(changed.unwrap(), [Path::new("Cargo.toml")]);
         }
         let formatted = pruned.replace(" = ", "  = ").replace("\"]", "\",\n]") + "\n";
-        workspace.write("Cargo.toml", &formatted.replace('\n', " \r\n"));
+        workspace.write("Cargo.toml", formatted.replace('\n', " \r\n"));
         workspace.update("");
         assert_eq!(workspace.read("Cargo.toml"), newest);
     }
@@ -336,7 +336,7 @@ fn the_readme_keeps_its_edits_and_gets_the_new_lab() {
     let readme = workspace.read("README.md");
     assert!(readme.ends_with("\nDue on Friday.\n") && readme.contains("-p kvraft 3B"), "{readme}");
 
-    workspace.write("README.md", &readme.replace("-p kvraft 3B`", "-p kvraft 3B` (optional)"));
+    workspace.write("README.md", readme.replace("-p kvraft 3B`", "-p kvraft 3B` (optional)"));
     let text = workspace.update("--lab shardkv");
     assert!(workspace.read("README.md").contains("3B` (optional)"));
     assert!(text.contains("lacks some of the new text: see kit/originals/README.txt"), "{text}");

@@ -9,7 +9,7 @@ use crate::{SLOW_BUG, TWO_LEADERS, VOTES_TWICE};
 fn the_table_says_which_tests_catch_each_bug() {
     let sandbox = Folder::with_bugs(&[TWO_LEADERS, VOTES_TWICE, SLOW_BUG]);
     let marks = "<!-- bughunt: begin -->\n| raft/gone | old |\n<!-- bughunt: end -->";
-    sandbox.write("ignored/bugs.md", &format!("before\n{marks}\nafter\n"));
+    sandbox.write("ignored/bugs.md", format!("before\n{marks}\nafter\n"));
     let output = sandbox.run(0, "--seeds 4 --jobs 2 --output ignored/bugs.md");
     assert!(output.stdout.contains("votes_once_X, seed 3"), "{output:#?}");
     let rows = [
@@ -54,7 +54,7 @@ fn a_report_that_names_another_cause_sets_the_status() {
         let line = format!("{line}\n");
         let report = format!("std::fs::write(std::env::var(\"LAB_REPORT\").unwrap(), {line:?})");
         let check = format!("if raft::majority(3) != 2 {{ {report}.unwrap() }} assert_eq!");
-        sandbox.write("raft/tests/raft.rs", &tests.replace("assert_eq!", &check));
+        sandbox.write("raft/tests/raft.rs", tests.replace("assert_eq!", &check));
     };
     name_cause("terms");
     let output = sandbox.run(1, "--seeds 1");
@@ -118,7 +118,7 @@ fn ctrl_c_removes_the_copies() {
 #[test]
 fn a_full_disk_gives_a_one_line_error() {
     let sandbox = Folder::with_bugs(&[TWO_LEADERS]);
-    sandbox.write("raft/notes", &"more than a file may hold\n".repeat(10_000));
+    sandbox.write("raft/notes", "more than a file may hold\n".repeat(10_000));
     let bughunt = sandbox.bughunt("");
     let mut shell = sandbox.command("sh", "");
     // The shell ignores the signal XFSZ. So a write beyond the limit returns an error,

@@ -39,7 +39,7 @@ fn patches_are_rebased() {
     // the line of the third bug.
     let code =
         code.replace("/ 2 + 1", "/ 2 + 2").replace("grants(voted: bool)", "grants(voted: bool, )");
-    sandbox.write("raft/src/lib.rs", &format!("//! New.\n\n{code}"));
+    sandbox.write("raft/src/lib.rs", format!("//! New.\n\n{code}"));
     sandbox.git("add --all");
     sandbox.git("commit --quiet --message b");
     let old = |name| sandbox.read(&format!("course/bugs/raft/{name}.patch"));
@@ -69,10 +69,10 @@ fn with_ambiguous_hunk(later: &str) -> Folder {
     sandbox.write("raft/src/lib.rs", SIMILAR_FUNCTIONS);
     sandbox.git("commit --all --quiet --message b");
     let (before, after) = SIMILAR_FUNCTIONS.rsplit_once("save").unwrap();
-    sandbox.write("raft/src/lib.rs", &format!("{before}forget{after}"));
+    sandbox.write("raft/src/lib.rs", format!("{before}forget{after}"));
     let patch = sandbox.read(PATCH_PATH);
     let (header, _) = patch.split_once("\n\n").unwrap();
-    sandbox.write(PATCH_PATH, &format!("{header}\n\n{}", sandbox.git("diff -U1")));
+    sandbox.write(PATCH_PATH, format!("{header}\n\n{}", sandbox.git("diff -U1")));
     sandbox.write("raft/src/lib.rs", later);
     sandbox
 }

@@ -58,13 +58,13 @@ impl Folder {
         sandbox.git("init --quiet");
         sandbox.git("add --all");
         for (name, kind, old, new) in bugs {
-            sandbox.write("raft/src/lib.rs", &LAB_SOURCE.replace(old, new));
+            sandbox.write("raft/src/lib.rs", LAB_SOURCE.replace(old, new));
             let diff = sandbox.git("diff -U1");
             let header = format!(
                 "Title: the bug {name}\nBreaks: the promise of {name}\nSource: section 5\n\
                  Mistake: a student\nKind: {kind}\nCause: votes\n"
             );
-            sandbox.write(&format!("course/bugs/raft/{name}.patch"), &format!("{header}\n{diff}"));
+            sandbox.write(&format!("course/bugs/raft/{name}.patch"), format!("{header}\n{diff}"));
         }
         sandbox.write("raft/src/lib.rs", LAB_SOURCE);
         sandbox.git("add --all");

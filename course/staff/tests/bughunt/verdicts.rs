@@ -31,7 +31,7 @@ fn sandbox(patches: &[(&str, &str, &str, &str)]) -> Folder {
     sandbox.write(SOURCE_PATH, SOLUTION);
     sandbox.git("add --all");
     for (name, expect, more, code) in patches {
-        sandbox.write(SOURCE_PATH, &SOLUTION.replace("false", code));
+        sandbox.write(SOURCE_PATH, SOLUTION.replace("false", code));
         let diff = sandbox.git("diff -U1");
         let text = format!("Expect: {expect}\nVaries: a\nTests: raft:votes\n{more}\n{diff}");
         sandbox.write(&format!("course/bugs/{name}.patch"), &text);
@@ -72,14 +72,14 @@ fn the_largest_set_of_variations_is_combined() {
     let code = |left: u8, right: u8| {
         format!("pub fn is_wrong() -> bool {{\n    {left}\n    +\n    {right}\n    == 2\n}}\n")
     };
-    sandbox.write(SOURCE_PATH, &code(0, 0));
+    sandbox.write(SOURCE_PATH, code(0, 0));
     sandbox.git("add --all");
     for (name, left, right) in [("a", 3, 3), ("b", 1, 0), ("c", 0, 1)] {
-        sandbox.write(SOURCE_PATH, &code(left, right));
+        sandbox.write(SOURCE_PATH, code(left, right));
         let text = format!("Expect: passes\nVaries: a\nTests: raft\n\n{}", sandbox.git("diff -U1"));
         sandbox.write(&format!("course/bugs/good/{name}.patch"), &text);
     }
-    sandbox.write(SOURCE_PATH, &code(0, 0));
+    sandbox.write(SOURCE_PATH, code(0, 0));
     let stdout = sandbox.run(1, "good --combine --seeds 1").stdout;
     assert!(stdout.ends_with("== not as expected: good/b + good/c\n"), "{stdout}");
     assert!(sandbox.run(2, "a b --combine").stderr.contains("no two of the chosen variations"));
@@ -155,7 +155,7 @@ fn reports_are_counted_and_may_not_lose_a_fact() {
         ("a in votes_X", "a in votes", 2, "raft has no test votes"),
         ("Facts: a in votes_X:", "Facts: a in votes_X: fn vote;", 2, "no function `vote`"),
     ] {
-        sandbox.write(path, &patch.replace(old, new));
+        sandbox.write(path, patch.replace(old, new));
         let stderr = sandbox.run(status, "--reports --split a").stderr;
         assert!(stderr.contains(error), "{stderr}");
     }
@@ -262,7 +262,7 @@ fn a_timeout_catches_no_bug() {
 /// Adds a line to the end of a patch's header.
 fn declare(sandbox: &Folder, patch: &str, line: &str) {
     let path = format!("course/bugs/{patch}.patch");
-    sandbox.write(&path, &sandbox.read(&path).replacen("\n\n", &format!("\n{line}\n\n"), 1));
+    sandbox.write(&path, sandbox.read(&path).replacen("\n\n", &format!("\n{line}\n\n"), 1));
 }
 
 #[test]
@@ -337,7 +337,7 @@ fn a_plan_for_one_part_reads_only_the_section_of_that_part() {
     let plan = |part, test| {
         format!("\n## A plan for part {part}\n\n**Step 1: a.** Run `cargo test -p raft {test}`.\n")
     };
-    sandbox.write("book/src/labs/vote.md", &plan("2B", "other_X"));
+    sandbox.write("book/src/labs/vote.md", plan("2B", "other_X"));
     let stderr = sandbox.run(2, "--plans").stderr;
     assert!(stderr.contains("vote has no section `A plan for part 2A`"), "{stderr}");
     sandbox.write("book/src/labs/vote.md", &(plan("2A", "votes_X") + &plan("2B", "other_X")));

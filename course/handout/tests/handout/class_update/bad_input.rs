@@ -136,7 +136,7 @@ fn a_commit_that_lacks_a_package_or_a_source_is_refused() {
     let packages = ["shardkv/Cargo.toml", "shardkv/src", "util/Cargo.toml"];
     for forgotten in packages.into_iter().chain(["raft/tests/raft/new.rs", "raft/src/log.rs"]) {
         let (_top, class, student) = class_and_student();
-        class.write("Cargo.toml", &MANIFEST.replace("\"]", "\", \"shardkv\", \"extra/*\"]"));
+        class.write("Cargo.toml", MANIFEST.replace("\"]", "\", \"shardkv\", \"extra/*\"]"));
         for name in ["shardkv/Cargo.toml", "raft/tests/raft/new.rs", "raft/src/log.rs"] {
             class.write(name, "");
         }

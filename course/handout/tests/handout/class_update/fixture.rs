@@ -150,7 +150,7 @@ impl Folder {
             }
         }
         record["labs"] = labs.into();
-        self.write(".handout.json", &record.to_string());
+        self.write(".handout.json", record.to_string());
         self.commit();
     }
 
@@ -166,7 +166,7 @@ pub(super) fn class_and_student() -> (common::Folder, Folder, Folder) {
     let top = common::Folder::new(&[]);
     let [class, student] = ["class", "student"].map(|name| Folder::at(top.path(name)));
     for name in PROVIDED.split(' ').chain(OTHERS.split(' ')) {
-        class.write(name, &format!("{name}\n"));
+        class.write(name, format!("{name}\n"));
     }
     class.write("Cargo.toml", MANIFEST);
     class.write(".cargo/config.toml", "[alias]\nlab = 'run'\n");
@@ -175,7 +175,7 @@ pub(super) fn class_and_student() -> (common::Folder, Folder, Folder) {
     class.git("init --object-format=sha1");
     class.publish(2023, &[]);
     for name in class.git("ls-files").lines() {
-        student.write(name, &class.read(name));
+        student.write(name, class.read(name));
     }
     (top, class, student)
 }

@@ -93,7 +93,7 @@ fn an_update_logs_in_like_a_fetch_and_no_argument_has_the_token() {
         student.write("../gitconfig", global);
         student.write("../.gitconfig", global);
         student.write("../.netrc", if login.starts_with("me") { netrc } else { "" });
-        student.write(".git/config", &format!("{repository_settings}{local}[my]\ntoken=s3cret/"));
+        student.write(".git/config", format!("{repository_settings}{local}[my]\ntoken=s3cret/"));
         let address = format!("http://{login}{host}/class");
         let mut fetch = student.command("git");
         fetch.args(["fetch", "--dry-run", &address]);

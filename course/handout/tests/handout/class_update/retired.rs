@@ -7,7 +7,7 @@ use super::fixture::{Folder, MANIFEST, class_and_student};
 fn add_package(class: &Folder, name: &str) {
     class.write(&format!("kit/{name}/Cargo.toml"), "");
     class.write(&format!("kit/{name}/src/lib.rs"), "");
-    class.write("Cargo.toml", &format!("{MANIFEST}{name} = {{ path = 'kit/{name}' }}\n"));
+    class.write("Cargo.toml", format!("{MANIFEST}{name} = {{ path = 'kit/{name}' }}\n"));
 }
 
 #[test]
@@ -19,11 +19,11 @@ fn each_form_of_a_dependency_on_a_dropped_package_is_removed() {
     let of_registry = "[dependencies]\nold = '1'\n";
     let empty = "[dev-dependencies]\n";
     student.write(RAFT, "mine");
-    student.write("raft/Cargo.toml", &format!("{empty}old.workspace = true\n"));
+    student.write("raft/Cargo.toml", format!("{empty}old.workspace = true\n"));
     let renamed = "[target.'cfg(unix)'.dependencies.other]\npath = '../kit/old'\n";
-    student.write("kvraft/Cargo.toml", &format!("{of_registry}{renamed}"));
-    student.write("util/Cargo.toml", &format!("{empty}old = {{ workspace = true }}\n"));
-    student.write("Cargo.toml", &student.read("Cargo.toml").replacen("\"]", "\", \"util\"]", 1));
+    student.write("kvraft/Cargo.toml", format!("{of_registry}{renamed}"));
+    student.write("util/Cargo.toml", format!("{empty}old = {{ workspace = true }}\n"));
+    student.write("Cargo.toml", student.read("Cargo.toml").replacen("\"]", "\", \"util\"]", 1));
     class.git("rm -r kit");
     class.write("Cargo.toml", MANIFEST);
     class.publish(2023, &[]);
@@ -35,8 +35,8 @@ fn each_form_of_a_dependency_on_a_dropped_package_is_removed() {
     assert!(!student.read("Cargo.toml").contains("old"));
 
     // An earlier update has removed the package, but has left these lines.
-    student.write("raft/Cargo.toml", &format!("{empty}old.workspace = true\n"));
-    class.write("Cargo.toml", &format!("{MANIFEST}new = '1'\n"));
+    student.write("raft/Cargo.toml", format!("{empty}old.workspace = true\n"));
+    class.write("Cargo.toml", format!("{MANIFEST}new = '1'\n"));
     class.publish(2023, &[]);
     student.write("Cargo.toml", &(class.read("Cargo.toml") + "old = { path = 'kit/old' }\n"));
     let text = student.update("../class");
