@@ -93,6 +93,9 @@ fn exit_status_is_the_verdict() {
         bad.check("--full history", 1),
     ];
     assert!(!lines[0].contains("steps=") && lines[2].contains("steps=20 "), "{lines:?}");
+    for (index, verdict) in [(0, ": linearizable:"), (2, ": not decided:"), (3, ": NOT lin")] {
+        assert!(lines[index].contains(verdict), "{lines:?}");
+    }
     assert!(lines[4].contains("\n    client "), "{lines:?}");
     let snapshot = str![[r#"
 history: linearizable: 150 operations in 3 partitions, [TIME] ms
@@ -256,6 +259,7 @@ fn unknown_field_is_an_error_unless_it_is_ignored() {
     dir.run("history").assert_stderr(2, &[": :try :zone;"]);
     dir.run("--ignore try history").assert_stderr(2, &[": :zone;"]);
     dir.run("--ignore try,:zone history").exits(1);
+    dir.run("--ignore key history").assert_stderr(2, &["'key'"]);
     let table = str![[r#"
 history => porcupine: history:1: the field :zone may change the verdict; unknown fields: :try :zone; use :key, :value and :time, or pass --ignore for those that do not matter
 --ignore try history => porcupine: history:1: the field :zone may change the verdict; unknown fields: :zone; use :key, :value and :time, or pass --ignore for those that do not matter
@@ -434,8 +438,16 @@ bad-utf8 => porcupine: bad-utf8:9: the line is not UTF-8
 "#]];
     assert_table(table, |arguments| dir.run(arguments).error());
     assert_eq!(dir.read("history"), STALE_READ);
-    for (file, line) in [("half-utf16", 3), ("tar", 1), ("bad-utf8", 9)] {
-        dir.run(file).assert_stderr(2, &[&format!(" {file}:{line}: ")]);
+    // The status does not show which fault was found, or where.
+    for (arguments, cause) in [
+        ("half-utf16", " half-utf16:3: "),
+        ("tar", " tar:1: "),
+        ("bad-utf8", " bad-utf8:9: "),
+        ("bad-utf16", "UTF-16"),
+        ("huge", "1000 MB"),
+        ("--page symlink history", "link"),
+    ] {
+        dir.run(arguments).assert_stderr(2, &[cause]);
     }
 }
 

@@ -46,16 +46,16 @@ pub(crate) fn assert_table(table: Inline, mut run: impl FnMut(&str) -> String) {
 /// Replaces temporary folders with `[TMP]`, the repository with `[KIT]`, and durations such as
 /// `0.25 ms` with `[TIME]`.
 pub(crate) fn redact(text: &str) -> String {
-    // Either folder may be inside the other one.
-    let without_kit = |text: &str| text.replace(repo_root().to_str().unwrap(), "[KIT]");
-    let mut text = without_kit(text);
+    let mut text = text.to_owned();
     for temp in [env::temp_dir().canonicalize().unwrap(), env::temp_dir()] {
-        let prefix = without_kit(temp.join(".tmp").to_str().unwrap());
+        let prefix = temp.join(".tmp").display().to_string();
         while let Some(start) = text.find(&prefix) {
             // tempfile adds six random letters.
             text.replace_range(start..start + prefix.len() + 6, "[TMP]");
         }
     }
+    // Only a whole word: with a repository in `/src`, `raft/src/lib.rs` must stay.
+    let text = text.replace(&format!(" {} ", repo_root().display()), " [KIT] ");
     let mut words = Vec::from_iter(text.split(' '));
     for index in 1..words.len() {
         let unit = words[index].split(|c: char| !c.is_alphanumeric()).next();
@@ -102,7 +102,7 @@ impl Output {
         assert_contains(&self.stderr, parts);
     }
 
-    /// Returns the error, after checking that the status is 2 and that it is the only line.
+    /// Returns the one line of stderr, after checking that the status is 2 and stdout is empty.
     #[track_caller]
     pub(crate) fn error(self) -> String {
         let lines = self.stderr.matches('\n').count();
@@ -145,7 +145,7 @@ impl Folder {
     /// Creates a temporary folder with these files.
     pub(crate) fn new(files: &[(&str, &str)]) -> Self {
         let temp = tempfile::tempdir().unwrap();
-        // The programs print canonical paths, but on Windows, Git and Cargo reject these.
+        // The programs print canonical paths. On Windows, Git and Cargo reject such a path.
         let root =
             if cfg!(unix) { temp.path().canonicalize().unwrap() } else { temp.path().into() };
         let folder = Folder { root, temp: Some(temp) };

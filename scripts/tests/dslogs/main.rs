@@ -211,6 +211,7 @@ dslogs: warning: cannot read 2 lines as `012345 VOTE S1 text`
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "the snapshot has the error texts of Unix")]
 fn wrong_arguments_are_rejected() {
     let table = str![[r#"
 -j VOTE,12 => dslogs: invalid value '12' for '--just <TOPICS>': a topic is one word, such as VOTE
@@ -226,6 +227,7 @@ missing.log --follow => dslogs: missing.log: cannot be read: No such file or dir
 . --follow => dslogs: .: cannot be read: the folder has no bundle: it contains neither bundle.json nor latest
 latest => dslogs: latest: cannot be read: No such file or directory (os error 2)
 "#]];
+    dslogs(&["--command", "7", "-f"], LOG).run().assert_stderr(2, &["--follow"]);
     let empty = Folder::new(&[]);
     assert_table(table, |it| {
         dslogs(&[], LOG).args(it.split(' ')).current_dir(&empty.root).run().error()

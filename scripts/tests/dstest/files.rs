@@ -91,6 +91,7 @@ fn a_folder_in_use_is_rejected_before_the_build() {
     first.wait().unwrap();
     sandbox.run("-n 1 passes_2A").assert(0, &["1 run, 0 failed"]);
     assert_eq!(sandbox.names("out"), [] as [&str; 0]);
+    assert!(error.contains("in use"), "{error}");
     let snapshot = str!["error: out is in use by another dstest; choose another folder with -o"];
     assert_snapshot(&error, snapshot);
 }

@@ -4,6 +4,7 @@ use crate::common::{CommandExt, Folder, assert_table, repo_root, str};
 use crate::workspace;
 
 #[test]
+#[cfg_attr(windows, ignore = "the snapshot has the error texts of Unix")]
 fn invalid_input_prints_one_error_line() {
     let table = str![[r#"
 submit 2A => error: [KIT] is not a workspace from scripts/handout: cannot read .handout.json: No such file or directory (os error 2)

@@ -4,6 +4,7 @@ use crate::common::{assert_table, str};
 use crate::support::{CommandExt, Folder, handout, repo_root};
 
 #[test]
+#[cfg_attr(windows, ignore = "the snapshot has the error texts of Unix")]
 fn invalid_input_gives_a_one_line_error() {
     let scratch = Folder::new(&[("full/notes", "")]);
     // Root ignores permissions, but nobody can create a folder below the file `notes`.

@@ -24,6 +24,7 @@ fn an_invalid_patch_gives_a_one_line_error() {
         "{stale:?}"
     );
     sandbox.edit(PATCH_PATH, "Kind: safety", "Kind: odd");
+    sandbox.run(2, "").assert_stderr(2, &["`Kind:`"]);
     let snapshot = str![[r#"
 error: raft/two-leaders does not apply (patch failed: raft/src/lib.rs:1); rebase it with bughunt --refresh
 error: course/bugs/raft/two-leaders.patch: `Kind:` is not safety, liveness or cost

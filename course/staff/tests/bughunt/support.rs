@@ -97,6 +97,7 @@ impl Folder {
     #[track_caller]
     pub(crate) fn assert_clean(&self, status: &str) {
         assert_eq!(self.git("status --porcelain"), status);
+        assert!(self.has("../scratch"));
         assert_eq!(self.names("../scratch"), [] as [&str; 0], "temporary files are left");
     }
 }

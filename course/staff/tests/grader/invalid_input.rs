@@ -4,6 +4,7 @@ use crate::common::{CommandExt, Folder, assert_table, str, utf16};
 use crate::{refusal, stored};
 
 #[test]
+#[cfg_attr(windows, ignore = "the snapshot has the error texts of Unix")]
 fn invalid_input_prints_one_error_line() {
     let class = Folder::new(&[("points.toml", "[rafft]\n2A = 1\n")]);
     for folder in ["alice/raft/src", "empty"] {
