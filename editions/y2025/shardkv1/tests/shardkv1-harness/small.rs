@@ -17,6 +17,7 @@ mod journal;
 mod wire;
 
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use labrpc::ClientEnd;
@@ -67,17 +68,47 @@ impl<T> Clone for Actor<T> {
     }
 }
 
+/// The type of the configurations in the steps of a case. The lab's `ShardConfig` is a different
+/// type from this library's, and a test program cannot implement a trait for it directly.
+pub trait Configs: 'static {
+    /// A configuration.
+    type Config;
+    /// Converts a configuration for the steps.
+    fn export(config: &ShardConfig) -> Self::Config;
+    /// Converts a configuration of the steps.
+    fn import(config: &Self::Config) -> ShardConfig;
+}
+
+impl Configs for ShardConfig {
+    type Config = Self;
+
+    fn export(config: &Self) -> Self {
+        config.clone()
+    }
+
+    fn import(config: &Self) -> Self {
+        config.clone()
+    }
+}
+
+/// The lab of a test program.
+pub trait Lab: Configs {
+    /// Makes its servers, clerks and controllers.
+    fn solution() -> Solution;
+}
+
 /// The service of one case.
-pub struct Service {
+pub struct Service<C = ShardConfig> {
     wires: Wires,
     /// The groups that run, and the last known leader of each.
     leaders: BTreeMap<Gid, Option<usize>>,
     controllers: Controllers,
     clerks: Clerks,
     harness: Harness,
+    configs: PhantomData<C>,
 }
 
-impl Service {
+impl<C: Configs> Service<C> {
     /// Starts the store and two groups. The store has no configuration yet.
     fn start(ctx: &Context, solution: Solution, sentence: &str, has_snapshots: bool) -> Self {
         ctx.set_limit(5 * CALL_TIMEOUT);
@@ -97,6 +128,7 @@ impl Service {
             leaders: BTreeMap::new(),
             clerks: Clerks::default(),
             harness,
+            configs: PhantomData,
         };
         service.start_groups(&[GID_1, 2]);
         service
@@ -205,7 +237,7 @@ impl Service {
             message += &format!(" (rule {rule})");
         }
         if let Some(shard) = job.key.as_deref().map(key2shard) {
-            let current = self.query();
+            let current = self.current();
             let name = self.name_of(&current);
             message +=
                 &format!("; {name} gives its shard {shard} to group {}", current.shards[shard]);

@@ -32,6 +32,8 @@
 //! each configuration. They dereference to the library's types for all other methods.
 
 mod nodes;
+#[allow(dead_code, reason = "only a student's own cases need it")]
+pub(crate) mod small;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -43,11 +45,11 @@ use tester::{Context, Net};
 
 pub(crate) use nodes::{reference, solution};
 
-fn to_lab(config: &library::shardcfg::ShardConfig) -> ShardConfig {
+pub(crate) fn to_lab(config: &library::shardcfg::ShardConfig) -> ShardConfig {
     ShardConfig { num: config.num, shards: config.shards, groups: config.groups.clone() }
 }
 
-fn from_lab(config: &ShardConfig) -> library::shardcfg::ShardConfig {
+pub(crate) fn from_lab(config: &ShardConfig) -> library::shardcfg::ShardConfig {
     let groups = config.groups.clone();
     library::shardcfg::ShardConfig { num: config.num, shards: config.shards, groups }
 }
@@ -104,7 +106,7 @@ impl Harness {
 }
 
 /// The network with its groups. The threads of a test share it.
-pub(crate) struct World(Arc<library::World>);
+pub(crate) struct World(pub(crate) Arc<library::World>);
 
 impl World {
     /// Makes a new controller.

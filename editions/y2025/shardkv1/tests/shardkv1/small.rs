@@ -14,7 +14,7 @@ fn small_moves_X() {
     let cases = small::moves();
     test_cases("Test: small cases, a slow controller", cases.numbers(), move |ctx, number| {
         ctx.checks_rules("shardkv1:1,2,3,4,8,14,15,17");
-        cases.play(ctx, solution(), number);
+        cases.play_with(ctx, solution(), number);
     });
 }
 
@@ -27,7 +27,7 @@ fn small_copies_X() {
         cases.numbers(),
         move |ctx, number| {
             ctx.checks_rules("shardkv1:4,5,8,9,14,15,17,18");
-            cases.play(ctx, solution(), number);
+            cases.play_with(ctx, solution(), number);
         },
     );
 }
@@ -38,7 +38,7 @@ fn small_crashes_X() {
     let cases = small::crashes();
     test_cases("Test: small cases, controllers that crash", cases.numbers(), move |ctx, number| {
         ctx.checks_rules("shardkv1:7,2,4,8,14,17");
-        cases.play(ctx, solution(), number);
+        cases.play_with(ctx, solution(), number);
     });
 }
 
@@ -48,6 +48,6 @@ fn small_rivals_X() {
     let cases = small::rivals::cases();
     test_cases("Test: small cases, several controllers", cases.numbers(), move |ctx, number| {
         ctx.checks_rules("shardkv1:6,4,5,7,8,14,17");
-        cases.play(ctx, solution(), number);
+        cases.play_with(ctx, solution(), number);
     });
 }

@@ -8,8 +8,9 @@ use std::fmt;
 
 use tester::Context;
 
-use super::{Call, Service};
+use super::{Call, Configs, Lab, Service};
 use crate::Solution;
+use crate::shardcfg::ShardConfig;
 
 /// The number of calls of one function that the cases can disturb.
 const MAX_CALLS: usize = 24;
@@ -43,18 +44,18 @@ impl Listing {
 }
 
 /// The steps of a case. They return the calls that the case lists.
-type Steps = Box<dyn Fn(&mut Service) -> Vec<Call> + Send + Sync>;
+type Steps<C> = Box<dyn Fn(&mut Service<C>) -> Vec<Call> + Send + Sync>;
 
-pub struct Case {
+pub struct Case<C> {
     sentence: String,
     points: Vec<Point>,
     has_snapshots: bool,
     /// Whether the steps begin with a configuration in the store, and values in group 1.
     is_set_up: bool,
-    steps: Steps,
+    steps: Steps<C>,
 }
 
-impl Case {
+impl<C> Case<C> {
     /// Lets the groups take a snapshot after each command.
     pub fn with_snapshots(&mut self, has_snapshots: bool) {
         self.has_snapshots = has_snapshots;
@@ -67,17 +68,36 @@ impl Case {
 }
 
 /// The cases of a test, simplest first.
-#[derive(Default)]
-pub struct Cases(Vec<Case>);
+pub struct Cases<C = ShardConfig>(Vec<Case<C>>);
+
+impl<C> Default for Cases<C> {
+    fn default() -> Self {
+        Cases(Vec::new())
+    }
+}
+
+impl<C: Lab> Cases<C> {
+    /// Runs one case.
+    pub fn play(&self, ctx: &Context, number: usize) {
+        self.run(ctx, C::solution(), number);
+    }
+}
 
 impl Cases {
+    /// Runs one case of this library. This is not generic, so the test program need not compile it.
+    pub fn play_with(&self, ctx: &Context, solution: Solution, number: usize) {
+        self.run(ctx, solution, number);
+    }
+}
+
+impl<C: Configs> Cases<C> {
     /// Adds a case that disturbs the calls at these points. `sentence` describes it in a report.
     pub fn add(
         &mut self,
         sentence: String,
         points: &[Point],
-        steps: impl Fn(&mut Service) + Send + Sync + 'static,
-    ) -> &mut Case {
+        steps: impl Fn(&mut Service<C>) + Send + Sync + 'static,
+    ) -> &mut Case<C> {
         let listing = self.add_listing(sentence, move |service| {
             steps(service);
             Vec::new()
@@ -91,7 +111,7 @@ impl Cases {
     pub fn add_listing(
         &mut self,
         sentence: String,
-        steps: impl Fn(&mut Service) -> Vec<Call> + Send + Sync + 'static,
+        steps: impl Fn(&mut Service<C>) -> Vec<Call> + Send + Sync + 'static,
     ) -> Listing {
         let steps = Box::new(steps);
         let points = Vec::new();
@@ -100,7 +120,7 @@ impl Cases {
     }
 
     /// Returns the case that lists these calls.
-    pub fn case_of(&mut self, listing: Listing) -> &mut Case {
+    pub fn case_of(&mut self, listing: Listing) -> &mut Case<C> {
         &mut self.0[listing.0]
     }
 
@@ -109,8 +129,7 @@ impl Cases {
         (0..self.0.len()).collect()
     }
 
-    /// Runs one case.
-    pub fn play(&self, ctx: &Context, solution: Solution, number: usize) {
+    fn run(&self, ctx: &Context, solution: Solution, number: usize) {
         let case = &self.0[number];
         let mut service = Service::start(ctx, solution, &case.sentence, case.has_snapshots);
         if case.is_set_up {

@@ -11,7 +11,7 @@ use tester::unstable::Shared;
 use tester::versioned::KvError;
 
 use super::journal::Job;
-use super::{Actor, FIXED_SHARD, SHARD, Service, Stop};
+use super::{Actor, Configs, FIXED_SHARD, SHARD, Service, Stop};
 use crate::shardcfg::key2shard;
 use crate::{KvClerk, ms};
 
@@ -63,7 +63,7 @@ fn result_of_get(version: u64) -> Result<(String, u64), KvError> {
     if version == 0 { Err(KvError::NoKey) } else { Ok((format!("v{version}"), version)) }
 }
 
-impl Service {
+impl<C: Configs> Service<C> {
     fn new_clerk(&self, name: &str) -> Clerk {
         Actor::new(&self.wires, name, self.harness.solution.clerk)
     }
@@ -173,7 +173,7 @@ impl Service {
     #[track_caller]
     pub fn use_configuration(&mut self) {
         self.finish_clerks();
-        let current = self.query();
+        let current = self.current();
         let idle = self.new_clerk(&format!("clerk of {}", self.name_of(&current)));
         self.put(&idle, key_of(SHARD, 0), Stop::Never);
         self.demand(&idle, 14);

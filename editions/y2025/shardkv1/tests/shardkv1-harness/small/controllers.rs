@@ -7,7 +7,7 @@ use tester::unstable::note_caller;
 
 use super::journal::{Job, Journal};
 use super::wire::{Caller, Wires};
-use super::{Actor, Call, SHARD, Service, Stop, config};
+use super::{Actor, Call, Configs, SHARD, Service, Stop, config};
 use crate::shardcfg::{GID_1, N_SHARDS, ShardConfig};
 use crate::{Ctrler, Gid, Solution, ms};
 
@@ -64,7 +64,7 @@ impl Controllers {
     }
 }
 
-impl Service {
+impl<C: Configs> Service<C> {
     fn first_config(&self) -> ShardConfig {
         let first = config(1, [GID_1; N_SHARDS]);
         self.wires.journal.with(|it| it.add_config(&first));
@@ -93,7 +93,7 @@ impl Service {
             self.note_stop(&controller, "pauses");
         }
         self.finish(&controller);
-        self.expect(&[&first]);
+        self.expect(&[&C::export(&first)]);
         controller
     }
 
@@ -117,29 +117,30 @@ impl Service {
 
     /// Returns the configuration after the current one, in which a group has these shards. Groups
     /// join and leave as needed.
-    pub fn propose(&mut self, shards: &[usize], gid: Gid) -> ShardConfig {
+    pub fn propose(&mut self, shards: &[usize], gid: Gid) -> C::Config {
         self.start_groups(&[gid]);
-        let mut current = self.query();
+        let mut current = self.current();
         for &shard in shards {
             current.shards[shard] = gid;
         }
         let next = config(current.num + 1, current.shards);
         self.wires.journal.with(|it| it.add_config(&next));
-        next
+        C::export(&next)
     }
 
     /// Proposes to give [`SHARD`] to group 1, or to group 2 if group 1 has it.
-    pub fn propose_move(&mut self) -> ShardConfig {
-        let gid = if self.query().shards[SHARD] == GID_1 { 2 } else { GID_1 };
+    pub fn propose_move(&mut self) -> C::Config {
+        let gid = if self.current().shards[SHARD] == GID_1 { 2 } else { GID_1 };
         self.propose(&[SHARD], gid)
     }
 
     /// Begins `change_config_to(next)`, or `init_controller()` without a configuration.
-    fn begin(&mut self, controller: &Controller, next: Option<&ShardConfig>, stop: Stop) {
+    fn begin(&mut self, controller: &Controller, next: Option<&C::Config>, stop: Stop) {
         let name = &controller.0.caller.name;
         let mut job = Job { text: "init_controller()".to_owned(), ..Job::default() };
         let mut moves = String::new();
-        if let Some(next) = next {
+        let next = next.map(C::import);
+        if let Some(next) = &next {
             job.text = format!("change_config_to({})", self.name_of(next));
             for shard in 0..N_SHARDS {
                 let gid = next.shards[shard];
@@ -151,7 +152,6 @@ impl Service {
         }
         controller.note(&format!(": {}{moves}", job.text));
         job.text = format!("{name}'s {}", job.text);
-        let next = next.cloned();
         controller.0.start(job, stop, move |ctrler, _| match &next {
             Some(next) => ctrler.change_config_to(next),
             None => ctrler.init_controller(),
@@ -160,14 +160,14 @@ impl Service {
 
     /// Lets a controller make a change, or look for an unfinished one, until it returns.
     #[track_caller]
-    pub fn run(&mut self, controller: &Controller, next: Option<&ShardConfig>) {
+    pub fn run(&mut self, controller: &Controller, next: Option<&C::Config>) {
         self.begin(controller, next, Stop::Never);
         self.demand(&controller.0, 14);
     }
 
     /// Like [`run`](Self::run), but the controller pauses at `stop`.
     #[track_caller]
-    pub fn pause(&mut self, controller: &Controller, next: Option<&ShardConfig>, stop: Stop) {
+    pub fn pause(&mut self, controller: &Controller, next: Option<&C::Config>, stop: Stop) {
         self.begin(controller, next, stop);
         self.demand(&controller.0, 14);
         self.note_stop(controller, "pauses");
@@ -175,7 +175,7 @@ impl Service {
 
     /// Like [`run`](Self::run), but the controller crashes at `stop`.
     #[track_caller]
-    pub fn crash(&mut self, controller: &Controller, next: Option<&ShardConfig>, stop: Stop) {
+    pub fn crash(&mut self, controller: &Controller, next: Option<&C::Config>, stop: Stop) {
         self.begin(controller, next, stop);
         self.demand(&controller.0, 14);
         self.note_stop(controller, "crashes");
@@ -184,14 +184,14 @@ impl Service {
     }
 
     /// Begins a change beside a paused controller. The rival may wait for that one.
-    pub fn compete(&mut self, rival: &Controller, next: &ShardConfig, stop: Stop) {
+    pub fn compete(&mut self, rival: &Controller, next: &C::Config, stop: Stop) {
         let must_stop = stop != Stop::Never;
         self.begin(rival, Some(next), stop);
         self.wait(&rival.0, RIVAL_TIMEOUT);
         if must_stop {
             self.note_stop(rival, "pauses");
         }
-        self.query();
+        self.current();
     }
 
     fn note_stop(&mut self, controller: &Controller, verb: &str) {
@@ -212,7 +212,7 @@ impl Service {
     pub fn resume(&mut self, controller: &Controller) {
         controller.release();
         self.wait(&controller.0, RIVAL_TIMEOUT);
-        self.query();
+        self.current();
     }
 
     /// Lets a paused controller continue until it returns.
@@ -254,7 +254,13 @@ impl Service {
 
     /// Returns the current configuration. Fails if it has changed without a higher number.
     #[track_caller]
-    pub fn query(&mut self) -> ShardConfig {
+    pub fn query(&mut self) -> C::Config {
+        C::export(&self.current())
+    }
+
+    /// Like [`query`](Self::query), but returns this library's type.
+    #[track_caller]
+    pub(super) fn current(&mut self) -> ShardConfig {
         let Actor { caller, process, inner } = &self.controllers.observer;
         let found = note_caller(&caller.name, || process.run(|| inner.query()));
         let before = std::mem::replace(&mut self.controllers.current, found.clone());
@@ -272,9 +278,10 @@ impl Service {
 
     /// Fails unless one of these is the current configuration. All changes must have returned.
     #[track_caller]
-    pub fn expect(&mut self, allowed: &[&ShardConfig]) {
-        let found = self.query();
-        if !allowed.contains(&&found) {
+    pub fn expect(&mut self, allowed: &[&C::Config]) {
+        let allowed = Vec::from_iter(allowed.iter().map(|it| C::import(it)));
+        let found = self.current();
+        if !allowed.contains(&found) {
             self.wires.journal.with(Journal::blame_controllers);
             let found = self.name_of(&found);
             let expected = Vec::from_iter(allowed.iter().map(|it| self.name_of(it))).join(" or ");
@@ -287,7 +294,7 @@ impl Service {
 
     /// Makes a change that nothing disturbs, and lets clerks use the new configuration.
     #[track_caller]
-    pub fn change(&mut self, controller: &Controller, next: &ShardConfig) {
+    pub fn change(&mut self, controller: &Controller, next: &C::Config) {
         self.run(controller, Some(next));
         self.expect(&[next]);
         self.use_configuration();
@@ -310,9 +317,9 @@ impl Service {
 
     /// Lets a new controller complete a change, or make it if it has not begun.
     #[track_caller]
-    pub fn take_over(&mut self, next: &ShardConfig) -> Controller {
+    pub fn take_over(&mut self, next: &C::Config) -> Controller {
         let controller = self.successor();
-        if self.query().num < next.num {
+        if self.current().num < C::import(next).num {
             // Unless the change has begun, the shard is still served.
             self.read(7);
             self.run(&controller, Some(next));
