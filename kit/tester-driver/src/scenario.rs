@@ -4,7 +4,7 @@
 //! run single clocks and deliver single messages. They know neither the messages nor the timeouts of
 //! a solution, so one scenario fits many. `book/src/scenarios.md` describes the language.
 //!
-//! A lab implements [`Lab`] and [`Start`] beside its harness. Each command is a method of the [`Stage`] or of the
+//! A lab implements [`Lab`] beside its harness. Each command is a method of the [`Stage`] or of the
 //! lab, and fails the test if it cannot reach its goal. So a scenario can also be Rust code.
 
 mod clock_commands;
@@ -34,7 +34,7 @@ mod transcript;
 pub use clock_commands::{DeliveryDecision, Limit};
 pub use commands::Command;
 pub use controller::Stage;
-pub use lab::{Lab, Start, States};
+pub use lab::{Lab, States};
 pub use labrpc::Message;
 pub use painter::{Painter, read_view};
 pub use parser::Arguments;
@@ -48,8 +48,8 @@ pub use test_runner::test_random_cases;
 pub use test_runner::{test_own, test_text};
 
 /// Defines a `#[test]` that plays files of the lab's folder `scenarios`, up to the first failure. The
-/// arguments are the test's name, its [rules](tester_core::Context::checks_rules), the lab's [`Start`],
-/// and each file's name without `.scenario`. The call must be in the folder of the lab's `main.rs`.
+/// arguments are the test's name, its [rules](tester_core::Context::checks_rules), the [`Lab`], and
+/// each file's name without `.scenario`. The call must be in the folder of the lab's `main.rs`.
 ///
 /// The files are embedded in the test binary, because a grader's sandbox has no sources.
 #[macro_export]

@@ -1,7 +1,7 @@
 //! Runs [scenarios](tester::scenario) against the key/value service. Each command is a method.
 
 use tester::clients::play::{Outcome, Parties, ServiceLab};
-use tester::scenario::{Command, Lab, Painter, Stage, Start, States};
+use tester::scenario::{Command, Lab, Painter, Stage, States};
 use tester::{Cluster, Net, Node};
 
 use crate::harness::{Harness, KvClerk, clerk, harness, reference};
@@ -11,16 +11,6 @@ pub(crate) struct Play {
     stage: Stage,
     h: Harness,
     parties: Parties<KvClerk>,
-}
-
-impl Start for Play {
-    type Lab = Self;
-
-    fn on(stage: Stage) -> Self {
-        let h = harness(stage.context(), reference(), stage.servers(), Net::Reliable, None);
-        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
-        Play { stage, h, parties }
-    }
 }
 
 impl Lab for Play {
@@ -57,6 +47,12 @@ impl Lab for Play {
         },
         Self::EXPECT_WAITING,
     ];
+
+    fn on(stage: Stage) -> Self {
+        let h = harness(stage.context(), reference(), stage.servers(), Net::Reliable, None);
+        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
+        Play { stage, h, parties }
+    }
 
     fn stage(&self) -> &Stage {
         &self.stage

@@ -129,11 +129,6 @@ pub struct Harness {
 }
 
 impl Harness {
-    /// Starts and connects `n` Rafts without snapshots, as the course did in 2024.
-    pub fn new(context: &Context, make: MakeRaft, n: usize, net: Net) -> Self {
-        Self::with(context, make, n, net, Snapshots::Off, Edition::Y2024)
-    }
-
     /// Starts and connects `n` Rafts.
     pub fn with(
         context: &Context,

@@ -47,6 +47,10 @@ pub trait Peer: Send + Sync + 'static {
     fn service(&self) -> Service;
     /// Lets the harness check that the Raft is freed after `kill`.
     fn watch(&self) -> Watch;
+    /// Returns the messages of a Raft in another process, which cannot use the test's channel.
+    fn messages(&self) -> Option<Messages> {
+        None
+    }
 }
 
 /// Waits for the next message of a Raft. Returns `None` after the last one.

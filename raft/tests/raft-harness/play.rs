@@ -14,12 +14,13 @@ use bytes::Bytes;
 use labrpc::codec;
 use labrt::time::Duration;
 use tester::scenario::{
-    Command, DeliveryDecision, Lab, Limit, Message, Messages, Moves, Painter, Stage, States,
+    DeliveryDecision, Lab, Limit, Message, Messages, Moves, Painter, Stage, States,
 };
 use tester::unstable::Shared;
 use tester::{Cluster, Net};
 
 use super::{Edition, Harness, MakeRaft, Proposal, RaftNode, Snapshots, ms, show};
+pub use commands::commands;
 use drawing::{Drawing, Row, Started};
 
 /// The prefix of [`Play::fill`]'s commands. It starts a comment in a file, so no word there has it.
@@ -38,18 +39,8 @@ pub struct Play {
     snapshots: RefCell<Vec<Bytes>>,
 }
 
-impl Lab for Play {
+impl Lab<(Stage, MakeRaft)> for Play {
     type Node = RaftNode;
-
-    const ORIGIN: Option<&str> = Some("start");
-
-    const REPLY_RULE: Option<&str> = Some("raft-2a:16");
-
-    const COMMANDS: &[Command<Self>] = commands::ALL;
-
-    const SIZES: &[usize] = &[3, 3, 3, 3, 3, 3, 4, 5, 5];
-
-    const LATER_PARTS: &[&str] = &["start", "restart", "snapshot"];
 
     fn moves(&self, moves: &mut Moves) {
         self.drawing.with(|drawing| moves::add_all(self, &drawing.rows, moves));
@@ -61,6 +52,22 @@ impl Lab for Play {
 
     fn plainer(line: &str) -> Vec<String> {
         moves::plainer(line)
+    }
+
+    fn on((mut stage, make): (Stage, MakeRaft)) -> Self {
+        let n = stage.servers();
+        let ctx = stage.context();
+        let h = Harness::with(ctx, make, n, Net::Reliable, Snapshots::Manual, Edition::Y2024);
+        let drawing = Arc::new(Shared::new(Drawing::new(n)));
+        let shared = Arc::clone(&drawing);
+        let node_of = h.cluster().node_reader();
+        stage.on_arrival(Box::new(move |server, message| {
+            if let Some(node) = node_of(server) {
+                let view = node.view();
+                shared.with(|drawing| drawing.receive(server, view.as_ref(), message));
+            }
+        }));
+        Play { stage, h, drawing, snapshots: RefCell::default() }
     }
 
     fn stage(&self) -> &Stage {
@@ -99,23 +106,6 @@ impl Lab for Play {
 }
 
 impl Play {
-    /// Starts a cluster of these Rafts.
-    pub fn on(mut stage: Stage, make: MakeRaft) -> Self {
-        let n = stage.servers();
-        let ctx = stage.context();
-        let h = Harness::with(ctx, make, n, Net::Reliable, Snapshots::Manual, Edition::Y2024);
-        let drawing = Arc::new(Shared::new(Drawing::new(n)));
-        let shared = Arc::clone(&drawing);
-        let node_of = h.cluster().node_reader();
-        stage.on_arrival(Box::new(move |server, message| {
-            if let Some(node) = node_of(server) {
-                let view = node.view();
-                shared.with(|drawing| drawing.receive(server, view.as_ref(), message));
-            }
-        }));
-        Play { stage, h, drawing, snapshots: RefCell::default() }
-    }
-
     /// Runs a server's clock until it is a candidate in a new term. Its earlier calls are lost, and
     /// its requests for votes wait.
     pub fn timeout(&self, server: usize) {

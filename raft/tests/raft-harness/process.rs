@@ -12,7 +12,7 @@ use labrt::thread;
 use tester::unstable::processes::{Process, serve_node};
 use tester::{Node, Watch, watch};
 
-use super::node::{Message, Peer, Started};
+use super::node::{Message, Messages, Peer, Started};
 
 /// How many messages Raft may be ahead of the test. With a round trip for each message, a restarted
 /// server would need too long for its log on a busy machine.
@@ -38,19 +38,10 @@ pub fn serve((raft, next): Started) -> Vec<Service> {
 }
 
 /// In the test: returns the proxy for the Raft that this child [serves](serve).
-pub fn connect(process: Process) -> Started {
+pub fn connect(process: Process) -> Arc<dyn Peer> {
     let raft = RaftProcess { process: Arc::new(process), latest: Mutex::default() };
     raft.state();
-    let end = raft.process.end();
-    let fetched = Mutex::new(VecDeque::<Message>::new());
-    let next = move || {
-        let mut fetched = fetched.lock();
-        if fetched.is_empty() {
-            *fetched = end.call("tests::Raft.Next", &())?;
-        }
-        fetched.pop_front()
-    };
-    (Arc::new(raft), Box::new(next))
+    Arc::new(raft)
 }
 
 /// The Raft in the child process.
@@ -126,5 +117,17 @@ impl Peer for RaftProcess {
 
     fn watch(&self) -> Watch {
         watch(&self.process)
+    }
+
+    fn messages(&self) -> Option<Messages> {
+        let end = self.process.end();
+        let fetched = Mutex::new(VecDeque::<Message>::new());
+        Some(Box::new(move || {
+            let mut fetched = fetched.lock();
+            if fetched.is_empty() {
+                *fetched = end.call("tests::Raft.Next", &())?;
+            }
+            fetched.pop_front()
+        }))
     }
 }

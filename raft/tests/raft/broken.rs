@@ -14,7 +14,7 @@ use raft::ApplyMsg;
 use tester::{Factory, Setup, Watch};
 
 use crate::harness::MakeRaft;
-use crate::harness::node::{Peer, RaftUnderTest, start};
+use crate::harness::node::{Peer, RaftUnderTest};
 
 /// The mistake in a broken Raft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,9 +64,7 @@ struct Broken {
 
 /// Rafts with a mistake.
 pub(crate) fn broken(mistake: Mistake) -> MakeRaft {
-    Factory::new(move |setup, valve| {
-        start(valve, |apply_tx| Broken::make(mistake, setup, apply_tx))
-    })
+    Factory::new(move |setup, apply_tx| Broken::make(mistake, setup, apply_tx))
 }
 
 impl Broken {

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use tester::{ChildTest, Context, Factory, Net, Watch, ms};
 
 use crate::harness::Harness;
-use crate::harness::node::{Peer, Started};
+use crate::harness::node::Peer;
 use crate::harness::view::View;
 use crate::rule_checks::parse_view;
 
@@ -147,11 +147,11 @@ fn play(ctx: &Context, script: &str) {
     let made = Arc::clone(&servers);
     let results = Arc::default();
     let first_view = if script.contains("no view") { "locked" } else { "" };
-    let make = Factory::new(move |setup, _| -> Started {
+    let make = Factory::new(move |setup, _| -> Arc<dyn Peer> {
         let view = Arc::new(Mutex::new(first_view.to_owned()));
         let server = Scripted { view, results: Arc::clone(&results), ends: setup.ends };
         made.lock().push(server.clone());
-        (Arc::new(server), Box::new(|| None))
+        Arc::new(server)
     });
     let harness = Harness::new(ctx, make, 3, Net::Reliable);
     for step in script.split("; ").filter(|step| step.starts_with('S')) {

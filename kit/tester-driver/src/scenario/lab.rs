@@ -24,7 +24,10 @@ pub struct States {
 }
 
 /// A lab's cluster on a [`Stage`].
-pub trait Lab: Sized + 'static {
+///
+/// A harness library does not know the servers under test, so its `Input` also has their factory.
+/// The player needs the default, so the test program wraps such a lab in one that adds the factory.
+pub trait Lab<Input = Stage>: Sized + 'static {
     /// A server of the cluster.
     type Node: Node;
 
@@ -32,7 +35,7 @@ pub trait Lab: Sized + 'static {
     const CLIENTS: usize = 0;
 
     /// The commands that only this lab has.
-    const COMMANDS: &'static [Command<Self>];
+    const COMMANDS: &'static [Command<Self>] = &[];
 
     /// The first word of the command that introduces words, such as `start`. With it, the
     /// [words](super::Arguments::words) of all other commands must be introduced ones.
@@ -68,6 +71,10 @@ pub trait Lab: Sized + 'static {
         Vec::new()
     }
 
+    /// Starts a cluster of [`Stage::servers`] servers on a new network. Keep the stage in the first
+    /// field, so that it is dropped first.
+    fn on(input: Input) -> Self;
+
     /// The clocks and the messages.
     fn stage(&self) -> &Stage;
 
@@ -80,9 +87,12 @@ pub trait Lab: Sized + 'static {
     /// Begins a scenario in Rust, as the command `servers` does.
     fn servers(context: &Context, servers: usize) -> Self
     where
-        Self: Start<Lab = Self>,
+        Self: Lab,
     {
-        Self::start_lab(context, servers)
+        let parties = PartyCounts { servers, clients: <Self as Lab>::CLIENTS };
+        let mut stage = Stage::new(context, parties, Arc::default());
+        stage.is_supplied = true;
+        start_cluster(stage)
     }
 
     /// Returns a server, which must not be down.
@@ -153,31 +163,10 @@ pub trait Lab: Sized + 'static {
     }
 }
 
-/// Starts a [`Lab`] with the servers under test.
-///
-/// Most labs implement both traits for one type. A harness library does not know the servers under
-/// test, so it implements only [`Lab`], and its test program implements this trait.
-pub trait Start: 'static {
-    /// The lab that starts.
-    type Lab: Lab;
-
-    /// Starts a cluster of [`Stage::servers`] servers on a new network. Keep the stage in the first
-    /// field, so that it is dropped first.
-    fn on(stage: Stage) -> Self::Lab;
-
-    /// Creates a stage for this number of servers, and starts the lab on it.
-    fn start_lab(context: &Context, servers: usize) -> Self::Lab {
-        let parties = PartyCounts { servers, clients: Self::Lab::CLIENTS };
-        let mut stage = Stage::new(context, parties, Arc::default());
-        stage.is_supplied = true;
-        start_cluster(stage, Self::on)
-    }
-}
-
 /// Starts the cluster, and then stops all clocks. A constructor may need its clock.
-pub(super) fn start_cluster<L: Lab>(mut stage: Stage, on: fn(Stage) -> L) -> L {
+pub(super) fn start_cluster<L: Lab>(mut stage: Stage) -> L {
     stage.reply_rule = L::REPLY_RULE;
-    let lab = on(stage);
+    let lab = L::on(stage);
     // A call to a server that is down must fail within a command.
     lab.cluster().network().set_long_delays(false);
     lab.stage().parties.all().into_iter().for_each(clocks::stop);

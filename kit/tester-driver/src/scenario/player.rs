@@ -7,7 +7,7 @@ use record::scenario::{Event, Invalid};
 use super::commands::{self, Command};
 use super::controller::Stage;
 use super::frames::FrameRecorder;
-use super::lab::{self, Lab, Start, States};
+use super::lab::{self, Lab, States};
 use super::painter::PartyReader;
 use super::parser;
 use super::participants::PartyCounts;
@@ -36,14 +36,9 @@ pub(super) struct Observer {
 }
 
 impl Player {
-    pub(super) fn new<S: Start>() -> Self {
-        let commands = commands::all::<S::Lab>().iter().map(|it| (it.form, it.help)).collect();
-        Player {
-            commands,
-            clients: S::Lab::CLIENTS,
-            defining_verb: S::Lab::ORIGIN,
-            play: play::<S>,
-        }
+    pub(super) fn new<L: Lab>() -> Self {
+        let commands = commands::all::<L>().iter().map(|it| (it.form, it.help)).collect();
+        Player { commands, clients: L::CLIENTS, defining_verb: L::ORIGIN, play: play::<L> }
     }
 
     pub(super) fn forms(&self) -> Vec<&'static str> {
@@ -76,10 +71,10 @@ impl Player {
     }
 }
 
-fn play<S: Start>(context: &Context, script: &Script, observer: &Observer) {
+fn play<L: Lab>(context: &Context, script: &Script, observer: &Observer) {
     let [_, commands @ ..] = &script.lines[..] else { return };
     observer.attach(context);
-    let mut playback = Playback::start(context, script, observer, S::on);
+    let mut playback = Playback::<L>::start(context, script, observer);
     for line in commands {
         playback.play_line(script, line);
     }
@@ -96,16 +91,11 @@ pub(super) struct Playback<L> {
 
 impl<L: Lab> Playback<L> {
     /// Plays the first line, which starts the cluster.
-    pub(super) fn start(
-        context: &Context,
-        script: &Script,
-        observer: &Observer,
-        on: fn(Stage) -> L,
-    ) -> Self {
+    pub(super) fn start(context: &Context, script: &Script, observer: &Observer) -> Self {
         let servers = script.servers().expect("the script has its first line");
         observer.begin_line(script, &script.lines[0]);
         let parties = PartyCounts { servers, clients: L::CLIENTS };
-        let lab = lab::start_cluster(observer.new_stage(context, parties), on);
+        let lab: L = lab::start_cluster(observer.new_stage(context, parties));
         observer.frames.watch(parties.all(), &|| PartyReader::of_lab(&lab));
         let shown = lab.states();
         observer.end_line(lab.stage(), None, &shown);

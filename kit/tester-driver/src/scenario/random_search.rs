@@ -11,7 +11,7 @@ use record::FailureKind;
 use record::search::{Answer, End, Line, Question};
 
 use super::controller::Stage;
-use super::lab::{self, Lab, Start};
+use super::lab::{self, Lab};
 use super::participants::PartyCounts;
 use super::player::Player;
 use super::random_commands::Moves;
@@ -35,10 +35,10 @@ enum LineSource {
 }
 
 /// Answers the questions on the standard input, until it ends.
-pub(super) fn serve<S: Start>(name: &TestName) {
+pub(super) fn serve<L: Lab>(name: &TestName) {
     for line in std::io::stdin().lines().map_while(Result::ok) {
         let question = serde_json::from_str(&line).expect("`lab` has the same version");
-        send(&answer::<S>(name, question, send));
+        send(&answer::<L>(name, question, send));
     }
 }
 
@@ -47,24 +47,24 @@ fn send(answer: &Answer) {
 }
 
 /// Returns the last answer to a question. `emit` gets the earlier ones.
-pub(super) fn answer<S: Start>(name: &TestName, question: Question, emit: fn(&Answer)) -> Answer {
+pub(super) fn answer<L: Lab>(name: &TestName, question: Question, emit: fn(&Answer)) -> Answer {
     match question {
-        Question::Draw { .. } if S::Lab::SIZES.is_empty() => Answer::NoSearch,
+        Question::Draw { .. } if L::SIZES.is_empty() => Answer::NoSearch,
         Question::Draw { seed, without: excluded } => {
-            let size = Generator::from_seed(!seed).below(S::Lab::SIZES.len() as u64);
+            let size = Generator::from_seed(!seed).below(L::SIZES.len() as u64);
             let source = LineSource::Random { seed, excluded };
-            Answer::End(run::<S>(name, seed, S::Lab::SIZES[size as usize], source, emit))
+            Answer::End(run::<L>(name, seed, L::SIZES[size as usize], source, emit))
         }
         Question::Play { seed, servers, lines } => {
-            Answer::End(run::<S>(name, seed, servers, LineSource::Fixed(lines.into()), emit))
+            Answer::End(run::<L>(name, seed, servers, LineSource::Fixed(lines.into()), emit))
         }
         Question::Complete { scenario, words } => {
-            Answer::Words(Player::new::<S>().next_words(&scenario, &words))
+            Answer::Words(Player::new::<L>().next_words(&scenario, &words))
         }
     }
 }
 
-fn run<S: Start>(
+fn run<L: Lab>(
     name: &TestName,
     seed: u64,
     servers: usize,
@@ -83,12 +83,12 @@ fn run<S: Start>(
         move |context: &Context| {
             // Resolving the callers of a failed trial is slow, and they are never shown.
             labrt::fork::skip_callers();
-            let parties = PartyCounts { servers, clients: S::Lab::CLIENTS };
+            let parties = PartyCounts { servers, clients: L::CLIENTS };
             let mut stage = Stage::new(context, parties, Arc::clone(&transcript));
             stage.max_messages = MAX_MESSAGES;
-            play::<S>(stage, source.clone(), &|text| {
+            play::<L>(stage, source.clone(), &|text| {
                 played.with(|played| played.push(text.to_owned()));
-                emit(&Answer::Line(Line { text: text.to_owned(), plainer: S::Lab::plainer(text) }));
+                emit(&Answer::Line(Line { text: text.to_owned(), plainer: L::plainer(text) }));
             });
         }
     };
@@ -106,7 +106,7 @@ fn run<S: Start>(
     let failure = &failed.failure;
     let kind = failed.finding.kind;
     if kind == FailureKind::Todo
-        && let Some(part) = unimplemented_part::<S::Lab>(&played.get(), &excluded)
+        && let Some(part) = unimplemented_part::<L>(&played.get(), &excluded)
     {
         return End::Unwritten(part.to_owned());
     }
@@ -133,10 +133,10 @@ fn unimplemented_part<L: Lab>(lines: &[String], excluded: &[String]) -> Option<&
 }
 
 /// Mirrors the file player step by step, so that a saved script reproduces the run.
-fn play<S: Start>(stage: Stage, source: LineSource, emit: &dyn Fn(&str)) {
+fn play<L: Lab>(stage: Stage, source: LineSource, emit: &dyn Fn(&str)) {
     let parties = stage.parties;
-    let lab = lab::start_cluster(stage, S::on);
-    let commands = commands::all::<S::Lab>();
+    let lab: L = lab::start_cluster(stage);
+    let commands = commands::all::<L>();
     let forms = Vec::from_iter(commands.iter().map(|command| command.form));
     let (mut lines, mut sampling) = match source {
         LineSource::Fixed(lines) => (lines, None),

@@ -2,26 +2,26 @@
 
 use std::fmt;
 
-use super::lab::{Lab, Start};
+use super::lab::Lab;
 use super::player::{Observer, Playback, Player};
 use super::script::Script;
 use tester_core::Context;
 
 /// Plays each line as the player of files does, and writes it down. If the run fails, its report
 /// has the script, and the command that opens it in the player.
-pub struct ScriptWriter<S: Start> {
-    playback: Playback<S::Lab>,
+pub struct ScriptWriter<L> {
+    playback: Playback<L>,
     player: Player,
     script: Script,
 }
 
-impl<S: Start> ScriptWriter<S> {
+impl<L: Lab> ScriptWriter<L> {
     /// Begins the script with the command `servers`.
     pub fn start(context: &Context, servers: usize) -> Self {
-        let player = Player::new::<S>();
+        let player = Player::new::<L>();
         let mut script = Script { name: "script".to_owned(), ..Script::default() };
         add_line(context, &player, &mut script, &format!("servers {servers}"));
-        let playback = Playback::start(context, &script, &Observer::default(), S::on);
+        let playback = Playback::start(context, &script, &Observer::default());
         ScriptWriter { playback, player, script }
     }
 
@@ -38,7 +38,7 @@ impl<S: Start> ScriptWriter<S> {
 
     /// Reads the lab without any effect on the run, so that the script alone reproduces it. As in
     /// [`Lab::moves`], `read` must not call a server.
-    pub fn read<T>(&self, read: impl FnOnce(&S::Lab) -> T) -> T {
+    pub fn read<T>(&self, read: impl FnOnce(&L) -> T) -> T {
         labrt::sync::peek_at(labrt::time::peek(), || read(&self.playback.lab))
             .expect("a test reads its lab without waiting")
     }
@@ -51,7 +51,7 @@ fn add_line(context: &Context, player: &Player, script: &mut Script, line: &str)
     context.state().written_script.with(|text| *text += &format!("{line}\n"));
 }
 
-impl<S: Start> fmt::Debug for ScriptWriter<S> {
+impl<L> fmt::Debug for ScriptWriter<L> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ScriptWriter").field("script", &self.script).finish_non_exhaustive()
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use labrt::Clock;
 use record::scenario::{EMPTY, EXTENSION, FOLDER, Invalid, OWN_FOLDER, REQUEST};
 
-use super::Start;
+use super::Lab;
 use super::player::{Observer, Player};
 use super::script::Script;
 use super::{interactive, random_search};
@@ -27,7 +27,7 @@ use tester_core::run::options::RunOptions;
 ///
 /// As for [`test`](crate::test()).
 #[track_caller]
-pub fn test_text<S: Start>(test: impl Fn(), rules: &'static str, files: &[(&str, &str)]) {
+pub fn test_text<L: Lab>(test: impl Fn(), rules: &'static str, files: &[(&str, &str)]) {
     let folder = lab_folder().join(FOLDER);
     let mut names = Vec::new();
     let mut texts = Vec::new();
@@ -37,7 +37,7 @@ pub fn test_text<S: Start>(test: impl Fn(), rules: &'static str, files: &[(&str,
     }
     let title = format!("Test: scenario {}", names.join(", then "));
     let name = TestName::current(std::any::type_name_of_val(&test), &title);
-    run(name, rules, &Player::new::<S>(), texts);
+    run(name, rules, &Player::new::<L>(), texts);
 }
 
 /// Runs the test that plays all files in a lab's folder `scenarios/mine`, up to the first failure.
@@ -48,12 +48,12 @@ pub fn test_text<S: Start>(test: impl Fn(), rules: &'static str, files: &[(&str,
 ///
 /// As for [`test`](crate::test()).
 #[track_caller]
-pub fn test_own<S: Start>(test: impl Fn()) {
+pub fn test_own<L: Lab>(test: impl Fn()) {
     let name = TestName::current(std::any::type_name_of_val(&test), "Test: your own scenarios");
     match std::env::var_os(REQUEST) {
-        _ if std::env::var_os(record::search::SERVE).is_some() => random_search::serve::<S>(&name),
-        Some(path) => interactive::serve(name, &Player::new::<S>(), Path::new(&path)),
-        None => run_student_files(name, &Player::new::<S>(), &lab_folder()),
+        _ if std::env::var_os(record::search::SERVE).is_some() => random_search::serve::<L>(&name),
+        Some(path) => interactive::serve(name, &Player::new::<L>(), Path::new(&path)),
+        None => run_student_files(name, &Player::new::<L>(), &lab_folder()),
     }
 }
 

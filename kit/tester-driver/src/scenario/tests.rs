@@ -9,9 +9,7 @@ use record::scenario::Event;
 
 use super::player::{Observer, Player};
 use super::script::Script;
-use super::{
-    Command, DeliveryDecision, Lab, Limit, ScriptWriter, Stage, Start, States, test_runner,
-};
+use super::{Command, DeliveryDecision, Lab, Limit, ScriptWriter, Stage, States, test_runner};
 use crate::driver::single_run::{Replay, RunSetup, Test, TestKind, run_once};
 use crate::program::test_name::TestName;
 use crate::report::outcome::Outcome;
@@ -51,15 +49,6 @@ impl Node for Pinger {
 }
 
 struct ToyLab(Stage, Cluster<Pinger>);
-
-impl Start for ToyLab {
-    type Lab = Self;
-
-    fn on(stage: Stage) -> Self {
-        let cluster = Cluster::new(stage.context(), stage.servers(), Net::Reliable, Pinger::new);
-        ToyLab(stage, cluster)
-    }
-}
 
 impl Lab for ToyLab {
     type Node = Pinger;
@@ -109,6 +98,11 @@ impl Lab for ToyLab {
             },
         },
     ];
+
+    fn on(stage: Stage) -> Self {
+        let cluster = Cluster::new(stage.context(), stage.servers(), Net::Reliable, Pinger::new);
+        ToyLab(stage, cluster)
+    }
 
     fn stage(&self) -> &Stage {
         &self.0

@@ -1,6 +1,7 @@
 //! Runs [scenarios](tester::scenario) against the key/value service. Each command is a method of
 //! [`Service`] or of [`ServiceLab`].
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use tester::clients::play::{Outcome, Parties, ReadRaft, ServiceLab};
@@ -23,48 +24,61 @@ pub struct Service {
     known_version: Arc<Shared<u64>>,
 }
 
-impl Lab for Service {
+/// The stage, the servers and clerks under test, and the function that finds a server's Raft.
+type Input = (Stage, Solution, ReadRaft);
+
+/// Returns the commands for a lab that wraps a [`Service`].
+pub const fn commands<L: ServiceLab + Deref<Target = Service>>() -> &'static [Command<L>] {
+    const {
+        &[
+            L::ELECT,
+            Command {
+                form: "get CLIENT KEY",
+                help: "begin a get at C0, C1 or C2",
+                run: |play, with| play.get(with.party, &with.words[0]),
+            },
+            Command {
+                form: "put CLIENT KEY VALUE NUMBER",
+                help: "begin a put with this version",
+                run: |play, with| play.put(with.party, &with.words[0], &with.words[1], with.number),
+            },
+            L::SEND,
+            L::REPLICATE,
+            L::SERVE,
+            Command {
+                form: "expect CLIENT got VALUE",
+                help: "check its result: a value, ok or an error",
+                run: |play, with| play.expect_got(with.party, &with.words[0]),
+            },
+            Command {
+                form: "expect CLIENT got VALUE or VALUE",
+                help: "check that it has one of two results",
+                run: |play, with| play.expect_one_of(with.party, &[&with.words[0], &with.words[1]]),
+            },
+            Command {
+                form: "expect CLIENT got VALUE NUMBER",
+                help: "check the value and the version of its get",
+                run: |play, with| {
+                    let expected = Outcome::Versioned(with.words[0].clone(), with.number);
+                    play.expect_outcome(with.party, &expected);
+                },
+            },
+            L::EXPECT_WAITING,
+        ]
+    }
+}
+
+impl Lab<Input> for Service {
     type Node = Box<dyn Node>;
 
     const CLIENTS: usize = 3;
 
-    const REPLY_RULE: Option<&str> = Some("raft-2a:16");
-
-    const COMMANDS: &[Command<Self>] = &[
-        Self::ELECT,
-        Command {
-            form: "get CLIENT KEY",
-            help: "begin a get at C0, C1 or C2",
-            run: |play, with| play.get(with.party, &with.words[0]),
-        },
-        Command {
-            form: "put CLIENT KEY VALUE NUMBER",
-            help: "begin a put with this version",
-            run: |play, with| play.put(with.party, &with.words[0], &with.words[1], with.number),
-        },
-        Self::SEND,
-        Self::REPLICATE,
-        Self::SERVE,
-        Command {
-            form: "expect CLIENT got VALUE",
-            help: "check its result: a value, ok or an error",
-            run: |play, with| play.expect_got(with.party, &with.words[0]),
-        },
-        Command {
-            form: "expect CLIENT got VALUE or VALUE",
-            help: "check that it has one of two results",
-            run: |play, with| play.expect_one_of(with.party, &[&with.words[0], &with.words[1]]),
-        },
-        Command {
-            form: "expect CLIENT got VALUE NUMBER",
-            help: "check the value and the version of its get",
-            run: |play, with| {
-                let expected = Outcome::Versioned(with.words[0].clone(), with.number);
-                play.expect_outcome(with.party, &expected);
-            },
-        },
-        Self::EXPECT_WAITING,
-    ];
+    fn on((stage, solution, read_raft): Input) -> Self {
+        let clerk = solution.clerk;
+        let h = harness(stage.context(), solution, stage.servers(), Net::Reliable, None);
+        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
+        Service { stage, h, parties, read_raft, known_version: Arc::default() }
+    }
 
     fn stage(&self) -> &Stage {
         &self.stage
@@ -92,7 +106,7 @@ impl Lab for Service {
     }
 }
 
-impl ServiceLab for Service {
+impl ServiceLab<Input> for Service {
     type Clerk = Clerk;
 
     fn parties(&self) -> &Parties<Clerk> {
@@ -101,14 +115,6 @@ impl ServiceLab for Service {
 }
 
 impl Service {
-    /// Starts the servers and the clients.
-    pub fn on(stage: Stage, solution: Solution, read_raft: ReadRaft) -> Self {
-        let clerk = solution.clerk;
-        let h = harness(stage.context(), solution, stage.servers(), Net::Reliable, None);
-        let parties = Parties::new(h.cluster(), Self::CLIENTS, clerk);
-        Service { stage, h, parties, read_raft, known_version: Arc::default() }
-    }
-
     /// Begins a get.
     pub fn get(&self, client: usize, key: &str) {
         let key = key.to_owned();

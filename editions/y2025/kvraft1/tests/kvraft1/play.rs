@@ -1,27 +1,50 @@
 //! Runs [scenarios](tester::scenario) against the servers of this package.
 
-use kvraft1_harness::play::Service;
-use tester::Context;
-use tester::scenario::{Stage, Start};
+use kvraft1_harness::play::{Service, commands};
+use tester::clients::play::{Parties, ServiceLab};
+use tester::scenario::{Command, Lab, Painter, Stage, States};
+use tester::{Cluster, Node};
 
-use crate::harness::solution;
+use crate::harness::{Clerk, solution};
 
 /// The servers and clients of a scenario. It has a method for each command.
 pub(crate) struct Play(Service);
 
-impl Play {
-    /// Begins a scenario in Rust, as the command `servers` does.
-    #[allow(dead_code, reason = "only a student's own tests need it")]
-    pub(crate) fn servers(context: &Context, servers: usize) -> Self {
-        Play(Self::start_lab(context, servers))
+impl Lab for Play {
+    type Node = Box<dyn Node>;
+
+    const CLIENTS: usize = Service::CLIENTS;
+
+    const REPLY_RULE: Option<&str> = Some("raft-2a:16");
+
+    const COMMANDS: &[Command<Self>] = commands();
+
+    fn on(stage: Stage) -> Self {
+        Play(Service::on((stage, solution(), tester::read_raft!(kvraft1::KvServer))))
+    }
+
+    fn stage(&self) -> &Stage {
+        self.0.stage()
+    }
+
+    fn cluster(&self) -> &Cluster<Self::Node> {
+        self.0.cluster()
+    }
+
+    fn states(&self) -> States {
+        self.0.states()
+    }
+
+    fn painter(&self) -> Painter<Self::Node> {
+        self.0.painter()
     }
 }
 
-impl Start for Play {
-    type Lab = Service;
+impl ServiceLab for Play {
+    type Clerk = Clerk;
 
-    fn on(stage: Stage) -> Service {
-        Service::on(stage, solution(), tester::read_raft!(kvraft1::KvServer))
+    fn parties(&self) -> &Parties<Clerk> {
+        self.0.parties()
     }
 }
 

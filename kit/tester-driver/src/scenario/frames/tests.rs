@@ -10,7 +10,7 @@ use record::frame::{FIRST_LINE, Frame, OMIT_PRIVATE};
 use serde_json::{Value, json};
 
 use crate::program::child_test::ChildTest;
-use crate::scenario::{Command, Lab, Painter, Stage, Start, States, client, read_view, test_own};
+use crate::scenario::{Command, Lab, Painter, Stage, States, client, read_view, test_own};
 use tester_core::{Cluster, Net, Node, Setup, ms};
 
 const BUG: &str = "FRAMES_BUG";
@@ -75,8 +75,12 @@ impl Node for Server {
 
 struct BuggyLab(Stage, Cluster<Server>);
 
-impl Start for BuggyLab {
-    type Lab = Self;
+impl Lab for BuggyLab {
+    type Node = Server;
+
+    const CLIENTS: usize = 1;
+
+    const COMMANDS: &[Command<Self>] = &[];
 
     fn on(stage: Stage) -> Self {
         let cluster = Cluster::new(stage.context(), stage.servers(), Net::Reliable, Server::new);
@@ -85,14 +89,6 @@ impl Start for BuggyLab {
         }
         BuggyLab(stage, cluster)
     }
-}
-
-impl Lab for BuggyLab {
-    type Node = Server;
-
-    const CLIENTS: usize = 1;
-
-    const COMMANDS: &[Command<Self>] = &[];
 
     fn stage(&self) -> &Stage {
         &self.0

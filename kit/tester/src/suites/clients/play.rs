@@ -11,8 +11,8 @@ use labrpc::ClientEnd;
 use labrt::sync::Mutex;
 
 use crate::scenario::{
-    Command, DeliveryDecision, Lab, Limit, Message, Messages, Painter, Party, States, client, name,
-    read_view,
+    Command, DeliveryDecision, Lab, Limit, Message, Messages, Painter, Party, Stage, States,
+    client, name, read_view,
 };
 use crate::unstable::{Shared, note_client, note_operation};
 use crate::{Cluster, Node, finding, ms, note_result};
@@ -123,7 +123,7 @@ impl<C> Parties<C> {
 }
 
 /// A lab whose clients call a leader. The methods take a client as `client(0)`.
-pub trait ServiceLab: Lab<Node = Box<dyn Node>> {
+pub trait ServiceLab<Input = Stage>: Lab<Input, Node = Box<dyn Node>> {
     /// The clerk of a client.
     type Clerk: Send + 'static;
 
@@ -289,7 +289,7 @@ fn among(callers: [usize; 2], servers: &[usize], message: &Message) -> DeliveryD
     }
 }
 
-fn describe_server(lab: &impl Lab, server: usize) -> (Role, String) {
+fn describe_server<Input>(lab: &impl Lab<Input>, server: usize) -> (Role, String) {
     let Some(node) = lab.cluster().node(server) else { return (Role::Down, "down".to_owned()) };
     let role = if lab.leads(server) { Role::Leader } else { Role::NotLeader };
     let mut text = if role == Role::Leader { "leader" } else { "not leader" }.to_owned();
