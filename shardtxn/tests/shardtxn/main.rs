@@ -26,7 +26,6 @@
 #[macro_use(dbg, eprint, eprintln, print, println)]
 extern crate labstd;
 
-mod bank;
 mod basic;
 mod crashes;
 mod disorder;
@@ -45,5 +44,8 @@ mod sweeps;
 #[cfg(feature = "fixtures")]
 mod throughput;
 mod walk;
+
+#[allow(unused_imports, reason = "only a student's own tests need it")]
+use shardtxn_harness::bank;
 
 tester::unstable::parts![("T", 12), ("X", 32)];

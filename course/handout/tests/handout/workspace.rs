@@ -64,7 +64,13 @@ fn a_workspace_has_the_tools_but_no_maintainer_files() {
 #[test]
 fn no_harness_library_depends_on_a_lab() {
     let workspace = Workspace::new("--year 2026");
-    for library in ["raft-harness", "kvraft1-harness", "shardkv1-harness"] {
+    let extra = Workspace::new("--lab shardtxn");
+    for (workspace, library) in [
+        (&workspace, "raft-harness"),
+        (&workspace, "kvraft1-harness"),
+        (&workspace, "shardkv1-harness"),
+        (&extra, "shardtxn-harness"),
+    ] {
         let tree = workspace.cargo(&format!("tree --prefix=none -p {library}"));
         let packages = Vec::from_iter(tree.lines().flat_map(|line| line.split(' ').next()));
         assert!(packages.contains(&"tester"), "{tree}");

@@ -11,7 +11,7 @@ macro_rules! controller_calls {
     () => {
         /// Makes groups join. They receive their shards some time later.
         #[track_caller]
-        pub(crate) fn join(&self, groups: &[usize]) {
+        pub fn join(&self, groups: &[usize]) {
             use $crate::sharded::{Change, gid, names};
             let groups = groups.iter().map(|&g| (gid(g), names(g, self.group_size(g)))).collect();
             self.changer()(Change::Join(groups));
@@ -19,19 +19,19 @@ macro_rules! controller_calls {
 
         /// Makes groups leave. They hand over their shards some time later.
         #[track_caller]
-        pub(crate) fn leave(&self, groups: &[usize]) {
+        pub fn leave(&self, groups: &[usize]) {
             let gids = Vec::from_iter(groups.iter().map(|&g| $crate::sharded::gid(g)));
             self.changer()($crate::sharded::Change::Leave(gids));
         }
 
         /// Gives a shard to a group.
         #[track_caller]
-        pub(crate) fn move_shard(&self, shard: usize, g: usize) {
+        pub fn move_shard(&self, shard: usize, g: usize) {
             self.changer()($crate::sharded::Change::Move(shard, $crate::sharded::gid(g)));
         }
 
         /// Returns a function that changes the configuration, for another thread.
-        pub(crate) fn changer(&self) -> impl Fn($crate::sharded::Change) + Send + use<> {
+        pub fn changer(&self) -> impl Fn($crate::sharded::Change) + Send + use<> {
             use $crate::{sharded::Change, unstable::trace_call};
             let admin = std::sync::Arc::clone(&self.admin);
             move |change| match change {

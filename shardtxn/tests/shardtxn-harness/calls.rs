@@ -4,19 +4,36 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use porcupine::{Limits, Model, Operation, Verdict, check_operations, check_operations_verbose};
-use shardtxn::{Clerk, Function, Functions, Values, Writes};
 use tester::clients::{CheckedPage, Frame};
 use tester::{ensure_eq, fail};
 
 use super::writes;
 
+// These are the same types as in the lab.
+pub(crate) type Values = BTreeMap<String, String>;
+type Writes = BTreeMap<String, Option<String>>;
+type Function = fn(&str, &Values) -> Writes;
+
+/// A clerk under test.
+pub trait Clerk: Send + Sync + 'static {
+    /// Executes a call, and returns the values that it has read. An error fails the test.
+    fn execute(&self, call: &Call) -> Values;
+}
+
+impl Clerk for Box<dyn Clerk> {
+    fn execute(&self, call: &Call) -> Values {
+        (**self).execute(call)
+    }
+}
+
 /// A client of the service. After `record_as`, the test's history has the
 /// client's calls, and must be linearizable.
-pub(crate) type Client = tester::clients::Client<Clerk, TxnCalls>;
+pub type Client<C = Box<dyn Clerk>> = tester::clients::Client<C, TxnCalls>;
 
 /// A call of a client.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Call {
+#[allow(missing_docs, reason = "a variant has the name of a clerk's method")]
+pub enum Call {
     Get(String),
     Put(String, String),
     Append(String, String),
@@ -29,7 +46,7 @@ pub(crate) enum Call {
 }
 
 /// Returns the functions that the servers need for these tests.
-pub(crate) fn functions() -> Functions {
+pub fn functions() -> BTreeMap<&'static str, Function> {
     let functions: [(_, Function); 3] =
         [("transfer", transfer), ("panic", panic), ("everywhere", everywhere)];
     functions.into()
@@ -61,7 +78,7 @@ fn transfer(argument: &str, values: &Values) -> Writes {
 }
 
 /// Returns the number that a value contains.
-pub(crate) fn number(value: &str) -> u64 {
+pub fn number(value: &str) -> u64 {
     value.parse().unwrap_or_else(|error| {
         fail!(
             WrongResult { found: value },
@@ -71,7 +88,8 @@ pub(crate) fn number(value: &str) -> u64 {
 }
 
 /// The calls of a [`Client`]. They fail the test if a transaction fails.
-pub(crate) trait Calls {
+#[allow(missing_docs, reason = "a call has the name of a clerk's method")]
+pub trait Calls {
     /// Makes a call, and returns the values that it has read.
     fn make(&self, call: Call) -> Values;
 
@@ -123,58 +141,24 @@ pub(crate) trait Calls {
     }
 }
 
-impl Calls for Client {
+impl<C: Clerk> Calls for Client<C> {
     fn make(&self, call: Call) -> Values {
         let recorded = self.begin(format_args!("{call:?}"));
-        let read = writes::remember(self, &call, || execute(self.clerk(), &call));
+        let read = writes::remember(self.context(), &call, || self.clerk().execute(&call));
         self.done(&format_args!("{read:?}"));
         recorded.end(|_| (call, read.clone()));
         read
     }
 
     fn describe_writes(&self, keys: &[&str]) -> Vec<(i64, String)> {
-        writes::describe(self, keys)
+        writes::describe(self.context(), keys)
     }
-}
-
-/// Executes a call of a clerk.
-fn execute(clerk: &Clerk, call: &Call) -> Values {
-    let read = match call {
-        Call::Get(key) => Ok([(key.clone(), clerk.get(key))].into()),
-        Call::Put(key, value) => {
-            clerk.put(key, value);
-            Ok(Values::new())
-        }
-        Call::Append(key, value) => {
-            clerk.append(key, value);
-            Ok(Values::new())
-        }
-        Call::MultiGet(keys) => {
-            clerk.multi_get(&keys.iter().map(String::as_str).collect::<Vec<_>>())
-        }
-        Call::MultiPut(pairs) => {
-            let pairs: Vec<(&str, &str)> =
-                pairs.iter().map(|(key, value)| (key.as_str(), value.as_str())).collect();
-            clerk.multi_put(&pairs).map(|()| Values::new())
-        }
-        Call::Swap(a, b) => clerk.swap(a, b).map(|()| Values::new()),
-        Call::Transfer(from, to, amount) => {
-            let accounts = [from.as_str(), to.as_str()];
-            clerk.call("transfer", &format!("{from} {to} {amount}"), &accounts, &accounts)
-        }
-    };
-    read.unwrap_or_else(|error| {
-        fail!(
-            WrongResult { found: error },
-            "{call:?} must succeed, but has returned an error: {error}"
-        )
-    })
 }
 
 /// The history of the calls. A call can use several keys, so the history cannot be
 /// split by key, and must be short.
 #[derive(Default)]
-pub(crate) struct TxnCalls;
+pub struct TxnCalls;
 
 impl tester::clients::Calls for TxnCalls {
     type Input = Call;

@@ -11,17 +11,16 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use labrt::thread::sleep;
 use labrt::time::Duration;
-use shardctrler::N_SHARDS;
-use shardtxn::Values;
 use tester::{Amount, Helper, ensure_eq, fail};
 
-use crate::harness::{Call, Calls, Client, Harness, key, number};
+use crate::calls::Values;
+use crate::{Call, Calls, Clerk, Harness, N_SHARDS, key, number};
 
 /// The balance of each account in the beginning.
 const BALANCE: u64 = 100;
 
 /// A bank with one account in each shard.
-pub(crate) struct Bank {
+pub struct Bank {
     accounts: Arc<Vec<String>>,
     stop: Arc<AtomicBool>,
     /// The clients. Each returns the changes of the balances by its transfers.
@@ -31,7 +30,7 @@ pub(crate) struct Bank {
 impl Bank {
     /// Opens the accounts and starts clients. After each call, a client pauses for a
     /// random time of at most `pause`.
-    pub(crate) fn open(h: &Harness, clients: usize, pause: Duration) -> Self {
+    pub fn open(h: &Harness<impl Clerk>, clients: usize, pause: Duration) -> Self {
         let accounts = Vec::from_iter((0..N_SHARDS).map(|shard| key(shard, "account")));
         let balance = BALANCE.to_string();
         let balances: Vec<_> = accounts.iter().map(|account| (&**account, &*balance)).collect();
@@ -54,7 +53,7 @@ impl Bank {
 
     /// Stops the clients, and checks all balances. There must be no more faults.
     #[track_caller]
-    pub(crate) fn close(self, h: &Harness) {
+    pub fn close(self, h: &Harness<impl Clerk>) {
         self.stop.store(true, Relaxed);
         let mut expected: BTreeMap<String, i64> =
             self.accounts.iter().map(|account| (account.clone(), BALANCE as i64)).collect();
@@ -77,13 +76,13 @@ impl Bank {
 }
 
 /// Returns the balances of all accounts.
-fn balances(client: &Client, accounts: &[String]) -> BTreeMap<String, u64> {
+fn balances(client: &impl Calls, accounts: &[String]) -> BTreeMap<String, u64> {
     let read = client.make(Call::MultiGet(accounts.to_vec()));
     accounts.iter().map(|account| (account.clone(), balance(client, &read, account))).collect()
 }
 
 /// Returns the balance of an account that a transaction has read.
-fn balance(client: &Client, read: &Values, account: &str) -> u64 {
+fn balance(client: &impl Calls, read: &Values, account: &str) -> u64 {
     let Some(value) = read.get(account) else {
         fail!(
             WrongResult { key: account, writes: client.describe_writes(&[account]) },
@@ -94,7 +93,7 @@ fn balance(client: &Client, read: &Values, account: &str) -> u64 {
 }
 
 /// Fails if the sum of all balances is not the sum in the beginning.
-fn check_sum(client: &Client, accounts: &[String]) {
+fn check_sum(client: &impl Calls, accounts: &[String]) {
     let balances = balances(client, accounts);
     let sum: u64 = balances.values().sum();
     let keys = Vec::from_iter(accounts.iter().map(String::as_str));
@@ -107,7 +106,7 @@ fn check_sum(client: &Client, accounts: &[String]) {
 }
 
 /// Transfers a random amount, and records how the balances change.
-fn transfer(client: &Client, accounts: &[String], changes: &mut BTreeMap<String, i64>) {
+fn transfer(client: &impl Calls, accounts: &[String], changes: &mut BTreeMap<String, i64>) {
     let mut rng = labrt::rng();
     let from = rng.below(accounts.len() as u64) as usize;
     let to = (from + rng.between(1, accounts.len() as u64 - 1) as usize) % accounts.len();

@@ -1,9 +1,10 @@
 //! Remembers the clients' writes, so that the report of a wrong result can list them.
 
 use labrt::time::{self, Duration};
+use tester::Context;
 use tester::unstable::Shared;
 
-use super::{Call, Client};
+use super::Call;
 
 /// How many writes a report lists.
 const MAX_SHOWN_WRITES: usize = 5;
@@ -40,31 +41,31 @@ impl Write {
 }
 
 /// The writes of all clients of a run, also of those that the history does not record.
-fn all_writes(client: &Client) -> &Shared<Vec<Write>> {
-    client.context().state().extension()
+fn all_writes(ctx: &Context) -> &Shared<Vec<Write>> {
+    ctx.state().extension()
 }
 
 /// Runs `execute`, and remembers its call if that is a write.
-pub(super) fn remember<T>(client: &Client, call: &Call, execute: impl FnOnce() -> T) -> T {
+pub(super) fn remember<T>(ctx: &Context, call: &Call, execute: impl FnOnce() -> T) -> T {
     if matches!(call, Call::Get(_) | Call::MultiGet(_)) {
         return execute();
     }
     let write = Write { call: call.clone(), start: time::peek(), end: None };
-    let index = all_writes(client).with(|writes| {
+    let index = all_writes(ctx).with(|writes| {
         writes.push(write);
         writes.len() - 1
     });
     let result = execute();
-    all_writes(client).with(|writes| writes[index].end = Some(time::peek()));
+    all_writes(ctx).with(|writes| writes[index].end = Some(time::peek()));
     result
 }
 
 /// Adds all clients' latest writes of these keys to the report, and returns the last ones.
-pub(super) fn describe(client: &Client, keys: &[&str]) -> Vec<(i64, String)> {
-    let mut writes = all_writes(client).get();
+pub(super) fn describe(ctx: &Context, keys: &[&str]) -> Vec<(i64, String)> {
+    let mut writes = all_writes(ctx).get();
     writes.retain(|write| keys.iter().any(|key| write.changes(key)));
     if writes.is_empty() {
-        client.context().explain(format!("no call has written {keys:?}"));
+        ctx.explain(format!("no call has written {keys:?}"));
         return Vec::new();
     }
     let omitted = writes.len().saturating_sub(MAX_SHOWN_WRITES);
@@ -73,7 +74,7 @@ pub(super) fn describe(client: &Client, keys: &[&str]) -> Vec<(i64, String)> {
         text += &format!("\n  ... {omitted} earlier ones");
     }
     text.extend(writes[omitted..].iter().map(Write::line));
-    client.context().explain(text);
+    ctx.explain(text);
     let last = writes.iter().rev().take(MAX_DETAILED_WRITES);
     last.map(|write| (write.start.as_nanos() as i64, format!("{:?}", write.call))).collect()
 }
