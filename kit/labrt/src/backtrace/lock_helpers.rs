@@ -12,7 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use parking_lot::Mutex;
 use printing::with_slashes;
 
-use super::{capture, is_under_test, lines_under_test, source};
+use super::source::{self, Function};
+use super::{capture, is_under_test, lines_under_test};
 use crate::platform;
 use crate::sim::CallSite;
 
@@ -81,32 +82,74 @@ fn copy_for_caller(site: CallSite) -> Option<CallSite> {
 }
 
 fn is_helper(line: &str) -> bool {
-    source::function_at(line).is_some_and(|function| lends_state(&function.signature))
+    source::function_at(line).is_some_and(|function| lends_state(&function))
 }
 
 /// Returns whether a function returns a guard, perhaps under another name such as `Locked<'_>`, or
-/// passes a reference to a closure.
-fn lends_state(signature: &str) -> bool {
+/// passes the locked data to a closure.
+///
+/// A closure alone is not enough. Clerks take one to send a request, and a wrong guess makes the
+/// report load the program's debug information.
+fn lends_state(Function { signature, rest, .. }: &Function) -> bool {
     let result = signature.rsplit_once("->").map_or("", |(_, result)| result);
-    ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it))
-        || ["Fn(&", "FnMut(&", "FnOnce(&"].iter().any(|it| signature.contains(it))
+    if ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it)) {
+        return true;
+    }
+    let statement = rest.split(';').next().unwrap_or_default();
+    let is_copy = statement.contains("= *") || statement.ends_with("clone()");
+    let guard = statement.strip_prefix("let ").and_then(|it| words(it).find(|&it| it != "mut"));
+    rest.match_indices('(').any(|(at, _)| {
+        let callee = rest[..at].rsplit([' ', '(', '!']).next();
+        let is_closure = signature.split([' ', '(']).any(|it| it.strip_suffix(':') == callee);
+        let arguments = rest[at..].split(';').next().unwrap_or_default();
+        // In `send(&servers[*leader])`, the guard only chooses the argument.
+        let passes_guard = match arguments.split_once('[') {
+            None if at < statement.len() => true,
+            split => words(split.map_or(arguments, |it| it.0)).any(|it| Some(it) == guard),
+        };
+        is_closure && passes_guard && !is_copy
+    })
+}
+
+fn words(code: &str) -> impl Iterator<Item = &str> {
+    code.split(|it: char| !it.is_alphanumeric() && it != '_')
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_helper_returns_a_guard_or_calls_a_closure() {
-        for (signature, is_helper) in [
-            ("lock(&self) -> MutexGuard<State>", true),
-            ("lock(&self) -> Locked<'_>", true),
-            ("read(&self) -> impl Deref<Target = State>", true),
-            ("with<R>(&self, work: impl FnOnce(&mut State) -> R) -> R", true),
-            ("update(&self, work: impl FnMut(&mut State))", true),
-            ("check(&self, test: impl Fn(&State) -> bool) -> bool", true),
-            ("campaign(&self, state: MutexGuard<'_, State>)", false),
-            ("campaign(&self, state: MutexGuard<'_, State>) -> bool", false),
+    fn a_helper_returns_a_guard_or_passes_it_to_a_closure() {
+        let with = "with<R>(&self, work: impl FnOnce(&mut State) -> R) -> R";
+        let call = "call(&self, send: impl Fn(&KvClient) -> bool)";
+        for (signature, body, is_helper) in [
+            ("lock(&self) -> MutexGuard<State>", "self.0.lock()", true),
+            ("lock(&self) -> Locked<'_>", "Locked(self.0.lock())", true),
+            ("read(&self) -> impl Deref<Target = State>", "self.0.lock()", true),
+            (with, "work(&mut self.0.lock())", true),
+            (with, "let result = work(&mut self.0.lock());\nself.notify();\nresult", true),
+            (with, "let mut state = self\n.0\n.lock()\n.unwrap();\nwork(&mut *state)", true),
+            (
+                "update(&self, mut f: impl FnMut(&mut Log))",
+                "let mut s = a.lock();\nf(&mut s.log);",
+                true,
+            ),
+            ("check(&self, f: impl Fn(&State) -> bool) -> bool", "f(&self.0.lock())", true),
+            (
+                "until<F>(&self, f: F) where F: Fn(&State)",
+                "let s = a.lock();\nwhile !f(&s) {}",
+                true,
+            ),
+            (call, "let mut leader = self.0.lock();\nsend(&self.servers[*leader]);", false),
+            (call, "send(&self.servers[*self.0.lock()]);", false),
+            (call, "let server = self.0.lock().clone();\nsend(&server);", false),
+            (call, "send(&server);\n*self.0.lock() = next(server);", false),
+            ("campaign(&self, state: MutexGuard<'_, State>)", "self.0.lock();", false),
+            ("campaign(&self, state: MutexGuard<'_, State>) -> bool", "self.0.lock();", false),
         ] {
-            assert_eq!(super::lends_state(signature), is_helper, "{signature}");
+            let source = format!("fn {signature} {{\n{body}\n}}");
+            let line = source.lines().position(|it| it.contains(".lock()")).unwrap() + 1;
+            let function = super::source::function_in(&source, line).unwrap();
+            assert_eq!(super::lends_state(&function), is_helper, "{source}");
         }
     }
 }
