@@ -1,6 +1,5 @@
 //! Estimates which earlier steps of a simulated run caused a given step.
 
-use crate::selection::scoring::Candidate;
 use crate::steps::run_stats::Run;
 use crate::steps::{Kind, Party};
 
@@ -11,7 +10,7 @@ pub(crate) const MAX_LOOKBACK_STEPS: usize = 150;
 const DIRECT_SCORE: f64 = 0.85;
 
 /// Returns the possible causes of a step, scored by likelihood.
-pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<Candidate> {
+pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<(usize, f64)> {
     let step = &run[index];
     let mut scores =
         Vec::from_iter(step.causes.iter().map(|&cause| (run.representative(cause), DIRECT_SCORE)));
@@ -29,7 +28,7 @@ pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<Candidate> {
 
 /// Scores a party's steps up to `time`. A step scores higher if it is recent, shares values with
 /// the step at `index`, or is rare.
-fn score_history(run: &Run, index: usize, party: &Party, time: u64) -> Vec<Candidate> {
+fn score_history(run: &Run, index: usize, party: &Party, time: u64) -> Vec<(usize, f64)> {
     let steps = run.by_party.get(party).map_or(&[][..], Vec::as_slice);
     let earlier = steps[..steps.partition_point(|&other| other < index)].iter().rev();
     let is_known = |other: &&usize| match &run[**other] {

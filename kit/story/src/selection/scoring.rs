@@ -2,13 +2,35 @@
 
 use std::collections::BTreeMap;
 
-use crate::selection::evidence::{Evidence, MUST_SHOW};
+use crate::selection::evidence::Evidence;
 use crate::selection::{MAX_STEPS, causes};
 use crate::steps::Kind;
 use crate::steps::run_stats::Run;
+use Relevance::{Likely, Required};
 
-/// A step index and its relevance: from 0 to 1, or higher if the step must be shown.
-pub(crate) type Candidate = (usize, f64);
+/// A step index and its relevance.
+pub(crate) type Candidate = (usize, Relevance);
+
+/// How much a step matters, in ascending order. Only `Likely` steps compete by their score.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+pub(crate) enum Relevance {
+    /// The likelihood, from 0 to 1, that the step has to do with the failure.
+    Likely(f64),
+    /// It leads up to the failure, as an election or an earlier request does.
+    Background,
+    /// The failure cannot be understood without it.
+    Required,
+    /// It handles a late message, on whose effect the wrong step acts.
+    LateInput,
+    /// It has written the state that the check rejects.
+    Suspect,
+    /// It shows what the caller knew in the second of two conflicting calls.
+    EarlierPhase,
+    /// It is the first of two steps that contradict each other.
+    FirstOfPair,
+    /// It is the second of them.
+    SecondOfPair,
+}
 
 /// Steps with a lower score are never shown, however short the summary is.
 const MIN_SCORE: f64 = 0.04;
@@ -23,19 +45,20 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
     let mut new = evidence.scores.clone();
     // Show a short run in full: what a server never learned matters too.
     if run.distinct_steps.len() <= MAX_STEPS && !evidence.skips_causes {
-        new.extend(run.distinct_steps.iter().map(|&index| (index, UNRELATED_SCORE)));
+        new.extend(run.distinct_steps.iter().map(|&index| (index, Likely(UNRELATED_SCORE))));
     }
     while chosen.len() < MAX_STEPS {
         new.retain(|&(index, _)| index >= run.service_start);
-        for (index, likelihood) in new {
-            let known: &mut f64 = scores.entry(index).or_default();
-            *known = known.max(likelihood);
+        for (index, relevance) in new {
+            if scores.get(&index) < Some(&relevance) {
+                scores.insert(index, relevance);
+            }
         }
-        let mut best = (None, MIN_SCORE);
-        for (&index, &likelihood) in &scores {
-            // The score is expensive to compute, and never exceeds the likelihood.
-            if likelihood >= best.1 && !chosen.contains(&index) {
-                let score = score(run, index, likelihood, &chosen);
+        let mut best = (None, Likely(MIN_SCORE));
+        for (&index, &relevance) in &scores {
+            // The score is expensive to compute, and never exceeds the relevance.
+            if relevance >= best.1 && !chosen.contains(&index) {
+                let score = score(run, index, relevance, &chosen);
                 if score >= best.1 {
                     best = (Some(index), score);
                 }
@@ -43,10 +66,11 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
         }
         let (Some(index), _) = best else { break };
         chosen.push(index);
-        new = if evidence.skips_causes { Vec::new() } else { causes::likely_causes(run, index) };
-        new.iter_mut().for_each(|candidate| candidate.1 *= scores[&index].min(1.0));
+        let causes = if evidence.skips_causes { vec![] } else { causes::likely_causes(run, index) };
+        let weight = if let Likely(likelihood) = scores[&index] { likelihood } else { 1.0 };
+        new = Vec::from_iter(causes.into_iter().map(|(cause, it)| (cause, Likely(it * weight))));
         new.extend(
-            run[index].context_steps.iter().map(|&needed| (run.representative(needed), MUST_SHOW)),
+            run[index].context_steps.iter().map(|&needed| (run.representative(needed), Required)),
         );
     }
     chosen
@@ -54,10 +78,8 @@ pub(crate) fn select_steps(run: &Run, evidence: &Evidence) -> Vec<usize> {
 
 /// Scores what a step adds to the `chosen` ones. A buggy step usually changes state, and is rare. A
 /// step scores lower if similar ones are already chosen.
-fn score(run: &Run, index: usize, likelihood: f64, chosen: &[usize]) -> f64 {
-    if likelihood > 1.0 {
-        return likelihood;
-    }
+fn score(run: &Run, index: usize, relevance: Relevance, chosen: &[usize]) -> Relevance {
+    let Likely(likelihood) = relevance else { return relevance };
     let step = &run[index];
     let has_effect = !step.changes.is_empty();
     let interest = match step.kind {
@@ -75,5 +97,5 @@ fn score(run: &Run, index: usize, likelihood: f64, chosen: &[usize]) -> f64 {
         other if other.label == step.label => 0.9,
         _ => 1.0,
     });
-    likelihood * interest * (0.7 + 0.3 * run.rarity(index)) * sameness.product::<f64>()
+    Likely(likelihood * interest * (0.7 + 0.3 * run.rarity(index)) * sameness.product::<f64>())
 }
