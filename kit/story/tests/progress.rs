@@ -336,8 +336,8 @@ fn the_table_begins_with_what_differs_and_folds_the_calls_to_an_unreachable_serv
     let mut run = FakeRun::new();
     run.fault(Fault::Disconnect { peer: 3 });
     for (thread, line) in [(20, 7), (21, 8), (22, 8), (11, 9)] {
-        let (method, arguments, message) = ("R.Append", "1", thread);
-        run.add(thread, Some(1), line, What::Call { message, method, arguments });
+        let call = What::Call { message: thread, method: "R.Append", arguments: "1" };
+        run.add(thread, Some(1), line, call);
         run.add(thread, Some(1), line, What::Hit { to: Some(3) });
     }
     run.now = 10_000 * MS;

@@ -1,6 +1,6 @@
 //! Finds the threads that poll: their timers fire again and again at one source line.
 
-use record::step::{Step, What};
+use record::step::Step;
 
 use super::LONG_WAIT_NANOS;
 use crate::collections::IdMap;
@@ -43,9 +43,9 @@ impl Poll {
 pub(super) struct Polls(IdMap<Vec<Poll>>);
 
 impl Polls {
-    /// Counts a [`What::Timer`] for `owner`, whose operation `began` at this time, if it has one.
+    /// Counts a timeout for `owner`, whose operation `began` at this time, if it has one.
     pub(super) fn record(&mut self, owner: u64, step: &Step<'_>, began: Option<u64>) {
-        let (What::Timer, Some(site)) = (step.what, step.site) else { return };
+        let Some(site) = step.site else { return };
         let is_in_operation = began.is_some();
         let polls = self.0.slot(owner).get_or_insert_default();
         for poll in &mut *polls {
@@ -60,7 +60,8 @@ impl Polls {
                 return;
             }
         }
-        let (file, line) = (site.file.to_owned(), site.line);
+        let file = site.file.to_owned();
+        let line = site.line;
         polls.push(Poll { file, line, count: 1, since: step.t, last: step.t, is_in_operation });
     }
 

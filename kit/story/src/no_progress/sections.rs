@@ -43,7 +43,8 @@ impl<'a> Sections<'a> {
         };
         let Operation { client, since, shard, .. } = operation;
         let shard = shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
-        let (since, name) = (fmt_secs(*since), operation.name());
+        let since = fmt_secs(*since);
+        let name = operation.name();
         self.period.chain =
             vec![format!("{client} has been waiting since {since}: {name}{shard}{more}")];
     }
