@@ -201,7 +201,7 @@ impl Change {
         } else {
             parts.push(sides(&self.old, &self.new));
         }
-        let index = shard.map(|shard| format!("[{shard}]")).unwrap_or_default();
+        let index = shard.map_or_default(|shard| format!("[{shard}]"));
         let when = self.format_when(with_site);
         format!("{name}{index} {} {when}", payload::plain(&parts.join(", ")))
     }

@@ -150,7 +150,7 @@ impl Applies {
     fn describe(&self, layer: &str, servers: &[u64]) -> String {
         let names = server_list(servers.iter().copied());
         let last = self.last_applied_at(servers);
-        let since = last.map(|at| format!(" since {}", fmt_secs(at))).unwrap_or_default();
+        let since = last.map_or_default(|at| format!(" since {}", fmt_secs(at)));
         format!("{layer} has passed no command to the service on {names}{since}")
     }
 }

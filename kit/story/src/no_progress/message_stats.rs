@@ -181,7 +181,7 @@ fn abbreviate(value: &str) -> String {
         return format!("{{{CONFIG_NUM_FIELD}={num} ..}}");
     }
     // Such a pair is a value and its version.
-    if let Some(inner) = value.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'))
+    if let Some(inner) = value.strip_circumfix('[', ']')
         && let [text, number] = split(inner)[..]
         && text.starts_with('"')
         && number.trim().parse::<u64>().is_ok()

@@ -42,7 +42,7 @@ impl<'a> Sections<'a> {
             count => format!(" ({count} more pending)"),
         };
         let Operation { client, since, shard, .. } = operation;
-        let shard = shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
+        let shard = shard.map_or_default(|shard| format!(" in shard {shard}"));
         let since = fmt_secs(*since);
         let name = operation.name();
         self.period.chain =

@@ -87,7 +87,7 @@ fn heading(story: &Story, shown: &[&Passage]) -> Vec<String> {
             let key = without_middle(&escaped(&life.key), KEY_HEAD_TAIL_CHARS);
             let key =
                 if key.is_empty() { "the empty key".to_owned() } else { format!("\"{key}\"") };
-            let shard = life.shard.map(|shard| format!(" in shard {shard}")).unwrap_or_default();
+            let shard = life.shard.map_or_default(|shard| format!(" in shard {shard}"));
             format!("the history of {key}{shard}, ")
         }
     };

@@ -85,7 +85,7 @@ pub(crate) fn layout_step(
     }
     if let Some(reply) = reply {
         // As one field, a struct would be left out as a whole.
-        let inner = reply.strip_prefix("Ok={").and_then(|rest| rest.strip_suffix('}'));
+        let inner = reply.strip_circumfix("Ok={", '}');
         let inner = inner.filter(|inner| fields(reply).len() == 1 && fields(inner).len() > 1);
         // `wrap` prefers to break a line before `⇒` or `(`, and never breaks it after an arrow.
         layout.push_text(if inner.is_some() { " ⇒ Ok: " } else { " ⇒ " });

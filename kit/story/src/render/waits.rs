@@ -17,7 +17,7 @@ pub(crate) fn lines(story: &Story, length: Length, annotate: Annotate) -> Vec<St
     let mut rows = vec![["threads", "wait in", "since", "at"].map(str::to_owned).to_vec()];
     for Wait { owners, count, what, since, since_on, site, .. } in waits {
         let who = if *count > 1 { format!("  {owners} ({count})") } else { format!("  {owners}") };
-        let mut since = since.map(fmt_secs).unwrap_or_default();
+        let mut since = since.map_or_default(fmt_secs);
         if !since_on.is_empty() {
             since += &format!(" ({since_on})");
         }

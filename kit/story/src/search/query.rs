@@ -110,7 +110,7 @@ fn parse_millis(seconds: &str, default: u64) -> Option<u64> {
 
 /// Returns the forms that a typed or copied word may have in a step.
 fn spellings(typed: &str) -> Vec<String> {
-    let word = match typed.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')) {
+    let word = match typed.strip_circumfix('"', '"') {
         Some(phrase) if phrase.contains(' ') => phrase,
         _ => typed.trim_start_matches(['(', '…']).trim_end_matches([',', ';', ')']),
     };

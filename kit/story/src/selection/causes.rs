@@ -29,7 +29,7 @@ pub(crate) fn likely_causes(run: &Run, index: usize) -> Vec<(usize, f64)> {
 /// Scores a party's steps up to `time`. A step scores higher if it is recent, shares values with
 /// the step at `index`, or is rare.
 fn score_history(run: &Run, index: usize, party: &Party, time: u64) -> Vec<(usize, f64)> {
-    let steps = run.by_party.get(party).map_or(&[][..], Vec::as_slice);
+    let steps = run.by_party.get(party).map_or_default(Vec::as_slice);
     let earlier = steps[..steps.partition_point(|&other| other < index)].iter().rev();
     let is_known = |other: &&usize| match &run[**other] {
         other if other.kind == Kind::Loss => {

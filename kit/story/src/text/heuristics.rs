@@ -23,7 +23,7 @@ pub(crate) enum Counter {
 }
 
 pub(crate) fn counter_kind(name: &str) -> Option<Counter> {
-    let own = name.strip_suffix(".num").unwrap_or(name);
+    let own = name.trim_suffix(".num");
     match main_words(own)[..] {
         ["config" | "cfg"] => Some(Counter::Config),
         [] if name == CONFIG_NUM_FIELD => Some(Counter::Config),
@@ -189,7 +189,7 @@ pub(crate) fn shard_items<'a>(name: &str, value: &'a str) -> Option<BTreeMap<u64
         return None;
     }
     // A `Display` may write a list without brackets.
-    let inner = value.strip_prefix(['[', '{']).and_then(|rest| rest.strip_suffix([']', '}']));
+    let inner = value.strip_circumfix(['[', '{'], [']', '}']);
     let items = split(inner.unwrap_or(value));
     if is_list && items.len() >= *SHARD_COUNTS.start() {
         return Some((0..).zip(items.into_iter().map(str::trim)).collect());

@@ -216,7 +216,7 @@ fn methods_with_data<'a>(run: &'a Run, calls: &[usize], all: &Operations) -> BTr
 
 /// Returns the names and values of a request's fields. In a tuple, the position is the name.
 fn fields(step: &Step) -> Vec<(String, &str)> {
-    let tuple = step.text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
+    let tuple = step.text.strip_circumfix('[', ']');
     let mut all = Vec::new();
     for (at, field) in debug::split(tuple.unwrap_or(&step.text)).into_iter().enumerate() {
         all.push(match field.trim().split_once('=') {
@@ -231,7 +231,7 @@ fn fields(step: &Step) -> Vec<(String, &str)> {
 
 /// Returns whether a value is this number, or a list or a map that has it.
 fn has_number(value: &str, number: u64) -> bool {
-    let items = debug::split(value.strip_prefix(['[', '{']).unwrap_or(value));
+    let items = debug::split(value.trim_prefix(['[', '{']));
     items.into_iter().any(|item| {
         let head = item.split(['=', ']', '}']).next().unwrap_or_default();
         head.trim_matches([' ', '"']).parse() == Ok(number)
