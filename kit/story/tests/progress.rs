@@ -380,6 +380,7 @@ fn a_slow_call_does_not_end_the_loops_of_a_clerk_and_of_the_handlers() {
         }
     }
     run.waits(0, None, 9, "recv", 7950);
+    run.waits(31, Some(1), 50, "recv_timeout", 9950);
     for server in 0..4 {
         run.waits(10 + server, Some(server), 30, "recv", 0);
     }
@@ -393,6 +394,23 @@ fn a_slow_call_does_not_end_the_loops_of_a_clerk_and_of_the_handlers() {
 }
 
 #[test]
+fn a_live_handler_has_the_age_of_its_operations_timeouts() {
+    let mut run = FakeRun::new();
+    run.add(0, None, 0, What::Operation { text: "get(k)" });
+    for (handler, server, seconds) in [(20, 1, 1..9), (21, 2, 9..10)] {
+        run.send_from_test(server, "Kv.Get", "1");
+        run.add(handler, Some(server), 0, What::Deliver { call: 2 });
+        for second in seconds {
+            run.now = second * 1000 * MS;
+            run.add(handler, Some(server), 50, What::Timer);
+        }
+    }
+    run.waits(0, None, 9, "call", 8000);
+    run.waits(21, Some(2), 50, "sleep", 9900);
+    assert_eq!(run.table()[2], "  S1 S2  handlers time out  1.00 s  a.rs:50");
+}
+
+#[test]
 fn a_stopped_clock_explains_a_timed_wait() {
     let mut run = FakeRun::new();
     run.progress.stops_clocks = true;
@@ -400,6 +418,17 @@ fn a_stopped_clock_explains_a_timed_wait() {
         run.waits(10 + server, Some(server), 30 + server as u32, operation, 0);
     }
     assert_eq!(run.table()[1..], ["  S2     Condvar::wait  0.00 s  a.rs:32"]);
+}
+
+#[test]
+fn a_call_that_does_not_return_keeps_the_timed_waits_of_its_server() {
+    let mut run = FakeRun::with_finding(&Finding::new(FailureKind::Deadlock).servers([2]));
+    run.progress.stops_clocks = true;
+    run.add_on(2, 30, What::Action { text: "start(1)" });
+    for server in [1, 2] {
+        run.waits(10 + server, Some(server), 30, "Condvar::wait_timeout", 9900);
+    }
+    assert_eq!(run.table()[1..], ["  S2     Condvar::wait_timeout  9.90 s  a.rs:30"]);
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Finds the threads that poll: their timers fire again and again at one source line.
 
+use std::collections::BTreeSet;
+
 use record::step::Step;
 
 use super::LONG_WAIT_NANOS;
@@ -20,6 +22,8 @@ pub(super) struct Poll {
     pub(super) since: u64,
     last: u64,
     is_in_operation: bool,
+    /// The servers on which the timeouts were.
+    pub(super) servers: BTreeSet<u64>,
 }
 
 impl Poll {
@@ -38,7 +42,7 @@ impl Poll {
     }
 }
 
-/// The timeouts of each thread, or of each server's handlers.
+/// The timeouts of each thread, or of the handlers of each server or operation.
 #[derive(Debug, Default)]
 pub(super) struct Polls(IdMap<Vec<Poll>>);
 
@@ -53,16 +57,24 @@ impl Polls {
                 if Some(poll.since) < began || poll.has_ended(step.t) {
                     poll.count = 0;
                     poll.since = step.t;
+                    poll.servers.clear();
                 }
+                poll.servers.extend(step.server);
                 poll.count += 1;
                 poll.last = step.t;
                 poll.is_in_operation = is_in_operation;
                 return;
             }
         }
-        let file = site.file.to_owned();
-        let line = site.line;
-        polls.push(Poll { file, line, count: 1, since: step.t, last: step.t, is_in_operation });
+        polls.push(Poll {
+            file: site.file.to_owned(),
+            line: site.line,
+            count: 1,
+            since: step.t,
+            last: step.t,
+            is_in_operation,
+            servers: step.server.into_iter().collect(),
+        });
     }
 
     /// Returns the series that have had a timeout since `earliest`, and go on until the `end`.

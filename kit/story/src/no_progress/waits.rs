@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use record::FailureKind;
 use record::progress::Wait;
 
 use super::threads::LiveThread;
@@ -63,19 +64,16 @@ impl Progress {
                 waiters.extend(self.waiters(*thread, live));
             }
         }
-        for server in self.live_servers() {
-            for poll in self.threads.handler_polls.ongoing(server, self.period_start, self.end) {
-                let (party, site) = (Party::Server(server), poll.site());
-                if waiters.iter().all(|it| it.site != site || it.party != party) {
-                    let since = Some(poll.since.max(self.period_start));
-                    waiters.push(Waiter::new(party, None, "handlers time out", site, since));
-                }
-            }
-        }
+        self.add_handlers(&mut waiters);
+        // If a call such as `start` does not return, any thread of its server may be the cause.
+        let is_suspect = |it: &Waiter| {
+            self.finding.kind == FailureKind::Deadlock
+                && it.party.server().is_some_and(|id| self.finding.servers.contains(&id))
+        };
         if self.stops_clocks {
             // The test decides when these waits end.
             let timed = [POLLS, "sleep", "time"];
-            waiters.retain(|it| !it.waits_in(&timed) || self.blocks_others(it));
+            waiters.retain(|it| !it.waits_in(&timed) || self.blocks_others(it) || is_suspect(it));
         }
         let followed = self.threads.first_pending();
         let chain = followed.map_or_default(|(first, it)| self.threads.chain(first, it));
@@ -98,8 +96,8 @@ impl Progress {
             let is_followed = group.iter().filter_map(|it| it.thread).any(|it| chain.contains(&it));
             let is_client = group[0].party.server().is_none();
             let is_shared = self.is_on_all_peers(group);
-            let is_left = group.iter().any(|it| it.party.server() == killed);
-            let matters = is_followed || holds_lock || is_client || is_left || key.is_none();
+            let is_named = group.iter().any(|it| it.party.server() == killed || is_suspect(it));
+            let matters = is_followed || holds_lock || is_client || is_named || key.is_none();
             if !matters && self.is_idle(group, is_shared) {
                 continue;
             }
@@ -113,6 +111,32 @@ impl Progress {
         }
         rows.sort_by_key(|(rank, _)| *rank);
         rows.into_iter().map(|(_, row)| row).collect()
+    }
+
+    /// Adds the series of handlers that have timed out, unless a live handler is as old as its series.
+    fn add_handlers(&self, waiters: &mut Vec<Waiter>) {
+        let Progress { threads, period_start, end, .. } = self;
+        let mut series = Vec::new();
+        for server in self.live_servers() {
+            // Handlers time out in a healthy run too, so earlier timeouts do not count.
+            let polls = threads.handler_polls.ongoing(server, *period_start, *end);
+            series.extend(polls.into_iter().map(|it| (it, it.since.max(*period_start))));
+        }
+        if let Some((thread, operation)) = threads.first_pending() {
+            let mut polls = threads.operation_polls.ongoing(thread, operation.since, *end);
+            polls.retain(|poll| waiters.iter().any(|it| it.site == poll.site()));
+            series.extend(polls.into_iter().map(|it| (it, it.since)));
+        }
+        for (poll, since) in series {
+            for party in poll.servers.iter().copied().map(Party::Server) {
+                let site = poll.site();
+                let since = Some(since);
+                if waiters.iter().all(|it| it.site != site || it.party != party || it.since > since)
+                {
+                    waiters.push(Waiter::new(party, None, "handlers time out", site, since));
+                }
+            }
+        }
     }
 
     fn live_servers(&self) -> Vec<u64> {
