@@ -98,7 +98,7 @@ pub(crate) fn build(
     if view.is_hang && !failure.threads.is_empty() {
         report.waits = waits(&journal.steps, &failure.threads);
         // `SCREEN_ROWS` leaves a spare row, which the table's heading takes.
-        used += report.waits.len();
+        used += story::waiting_threads(&report.waits, &with_function).len() - 1;
     }
     let is_race_test = machine.stalls.with(|stalls| stalls.is_some());
     for text in view.format_body(failure, is_race_test, used) {
@@ -220,12 +220,11 @@ impl<'a> ReportView<'a> {
         plain(&line.replace(self.folder, "."))
     }
 
-    /// Estimates the rows of texts on a small terminal. The tester indents each line, and adds a
-    /// function's name to each source line.
+    /// Estimates the rows of texts on a small terminal. The tester indents each line.
     fn rows<'t>(&self, texts: impl IntoIterator<Item = &'t String>) -> usize {
         let mut rows = 0;
         for line in texts.into_iter().flat_map(|text| text.lines()) {
-            let line = format!("    {}", self.short(line).replace(".rs:", " in `function`.rs:"));
+            let line = format!("    {}", with_function(&self.short(line)));
             rows += printing::wrap(&line, printing::MIN_COLUMNS).lines().count();
         }
         rows
@@ -520,6 +519,11 @@ impl<'a> ReportView<'a> {
         }
         format!("missing at the end: {}; `done`: {done}", output_names(&missing))
     }
+}
+
+/// Makes a text as long as it usually is after the tester has added functions to its source lines.
+fn with_function(text: &str) -> String {
+    text.replace(".rs:", " in `function`.rs:")
 }
 
 /// Removes the path of the lock, which all fields share: `state.data.tasks` is `tasks`.

@@ -1,6 +1,7 @@
 //! Turns a trace summary into the rows of a terminal: a heading, numbered steps and final states.
 
 use printing::{escaped, without_middle};
+use record::progress::Wait;
 use record::story::{Passage, Story};
 
 use crate::collections;
@@ -28,14 +29,15 @@ pub fn blocks(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<Block> {
 }
 
 /// Formats the table that ends the report of a stuck run.
-pub fn waiting_threads(story: &Story, annotate: &dyn Fn(&str) -> String) -> Vec<String> {
-    waits::lines(story, Length::Core, annotate)
+pub fn waiting_threads(waits: &[Wait], annotate: &dyn Fn(&str) -> String) -> Vec<String> {
+    waits::lines(waits, Length::Core, annotate)
 }
 
 /// Formats a whole trace summary. An empty summary has no lines.
 pub fn lines(story: &Story, length: Length) -> Vec<String> {
     let rows = format(story, length, &str::to_owned).into_iter().flat_map(|block| block.rows);
-    rows.chain(waits::lines(story, length, &str::to_owned)).collect()
+    let table = story.stretch.iter().flat_map(|it| waits::lines(&it.waits, length, &str::to_owned));
+    rows.chain(table).collect()
 }
 
 fn format(story: &Story, length: Length, annotate: Annotate) -> Vec<Block> {

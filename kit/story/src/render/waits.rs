@@ -2,7 +2,6 @@
 
 use printing::escaped;
 use record::progress::Wait;
-use record::story::Story;
 
 use crate::text::wrap::paragraph;
 use crate::text::{Annotate, Length, WIDTH, fmt_secs, table};
@@ -10,10 +9,10 @@ use crate::text::{Annotate, Length, WIDTH, fmt_secs, table};
 /// In rows of the screen. With the footer, a longer table would push its first rows off the screen.
 const MAX_ROWS: usize = 12;
 
-pub(crate) fn lines(story: &Story, length: Length, annotate: Annotate) -> Vec<String> {
-    let Some(waits @ [_, ..]) = story.stretch.as_ref().map(|it| &it.waits[..]) else {
+pub(crate) fn lines(waits: &[Wait], length: Length, annotate: Annotate) -> Vec<String> {
+    if waits.is_empty() {
         return Vec::new();
-    };
+    }
     let mut rows = vec![["threads", "wait in", "since", "at"].map(str::to_owned).to_vec()];
     for Wait { owners, count, what, since, since_on, site, .. } in waits {
         let who = if *count > 1 { format!("  {owners} ({count})") } else { format!("  {owners}") };

@@ -212,8 +212,8 @@ fn write_report(text: &mut Layout, failed: &FailedRun, lints: &Lints, screen: &m
     if let Some(line) = difference::missing_view_line(failed) {
         screen.write_once(text, Style::Plain, &line);
     }
-    if let Some(summary) = &explanation.summary {
-        let rows = story::waiting_threads(&summary.story, &|site| with_functions(site, &[]));
+    if let Some(period) = explanation.summary.as_ref().and_then(|it| it.story.stretch.as_ref()) {
+        let rows = story::waiting_threads(&period.waits, &|site| with_functions(site, &[]));
         text.push_indented(Style::Plain, &rows.join("\n"));
     }
     footer::write(text, failed, screen);
