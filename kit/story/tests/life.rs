@@ -11,11 +11,13 @@ struct TraceBuilder {
     t: u64,
     /// The thread of the client.
     thread: u64,
+    handler_nanos: u64,
 }
 
 impl TraceBuilder {
     fn new() -> Self {
-        let mut run = TraceBuilder { steps: Steps::until(u64::from(u32::MAX)), t: 0, thread: 0 };
+        let steps = Steps::until(u64::from(u32::MAX));
+        let mut run = TraceBuilder { steps, t: 0, thread: 0, handler_nanos: 0 };
         for (peer, name) in ["a-0", "a-1", "b-0"].into_iter().enumerate() {
             run.add(None, json!({"kind": "name", "peer": peer, "text": name}));
         }
@@ -40,6 +42,7 @@ impl TraceBuilder {
         }
         for kind in ["deliver", "response"] {
             self.add(Some(to), json!({"kind": kind, "of": id, "call": id, "text": reply}));
+            self.t += self.handler_nanos;
         }
         let event = json!({"kind": "return", "of": caller, "message": id, "has_reply": true, "text": reply});
         self.add(from, event);
@@ -647,6 +650,32 @@ fn an_involved_write_shows_each_request_that_was_not_rejected() {
     let summary = TraceSummary::new(run.steps, &finding.writes(&[(start, "a swap".to_owned())]));
     let text = story::lines(&summary.story, Length::Core).join("\n");
     assert!(text.contains("once") && text.contains("twice") && !text.contains("Locked"), "{text}");
+}
+
+#[test]
+fn rejected_retries_take_one_step_and_leave_room_for_the_transfer() {
+    let mut run = TraceBuilder::new();
+    // A server may reject a request only after it has gone through the log.
+    run.handler_nanos = 70_000_000;
+    // The requests are too wide for a table.
+    let request = |data| format!(r#"Db.Ask {{"name":"k","data":"{data}","client":"{:30}"}}"#, 1);
+    for value in ["the only value that is ever written", ""] {
+        run.begin_operation("k", value);
+        run.add(None, json!({"kind": "shard", "shard": 7}));
+        if value.is_empty() {
+            run.call(Some(2), 0, r#"Db.Pull {"shard":7}"#, r#"{"rows":{}}"#);
+        }
+        for to in [[0; 5], [1; 5]].concat() {
+            run.call(None, to, &request(value), r#"{"status":"NotMe"}"#);
+        }
+        run.call(None, 2, &request(value), r#"{"status":"Fine"}"#);
+        run.add(None, json!({"kind": "result", "text": "done"}));
+    }
+    let mut finding = Finding::new(FailureKind::WrongHistory).key("k");
+    let value = "the only value that is ever written";
+    finding.writes.push(SuspectWrite::new(None, value, WriteRole::Missing));
+    let retry = r#"test → S1 Ask again ⇒ status="NotMe""#;
+    run.assert_shows(&finding, &["S2 → S0 Pull shard=7", retry, "5 times, the last at"]);
 }
 
 #[test]

@@ -15,7 +15,7 @@ const EXCEPTIONS: &[(&str, usize)] = &[
     ("raft/raft-2c:3-no-views", 46),
     ("raft/wrong-reply-term", 39),
     ("shardkv/shardkv:19", 51),
-    ("shardkv/shardkv:5-no-views", 41),
+    ("shardkv/shardkv:5-no-views", 42),
     ("shardkv/shardkv:6", 38),
     ("shardkv/shardkv:7-no-views", 37),
     ("shardkv1/maybe-after-wrong-group", 38),

@@ -4,7 +4,7 @@ use printing::{escaped, without_middle};
 
 use crate::render::key_table::{self, Table};
 use crate::render::remarks::{only_remarked_key, remarks};
-use crate::render::step::{layout_saved, layout_step, ranked_change};
+use crate::render::step::{layout_saved, layout_step, ranked_change, rpc_of};
 use crate::selection::evidence::Evidence;
 use crate::selection::key_history::KEY_HISTORY_LINES;
 use crate::steps::run_stats::Run;
@@ -115,6 +115,11 @@ impl<'a> Briefs<'a> {
             (row.clone(), remarks(run, index, evidence))
         } else if is_only_change(&run[index]) {
             return None;
+        } else if let Some((head, _, Some(reply))) = rpc_of(&run.steps, &run[index])
+            && self.is_retry(index)
+        {
+            let reply = shorten(reply, WIDE_LIST_BYTES, &evidence.values);
+            (escaped(&format!("{head}again ⇒ {reply}")).into(), remarks(run, index, evidence))
         } else {
             let [event, _] = self.layouts(index);
             // A tuple is one field, which would shrink to its length.
@@ -133,6 +138,16 @@ impl<'a> Briefs<'a> {
         let shows_key =
             only_remarked_key(run, index, evidence).is_some_and(|it| has_key(&text, it));
         Some(if shows_key { text } else { text + &escaped(&remarks) })
+    }
+
+    /// Returns whether a failed request has the arguments of its operation's previous step.
+    fn is_retry(&self, index: usize) -> bool {
+        let run = self.run;
+        let is_earlier =
+            |&&it: &&usize| it < index && run.operation_of(it) == run.operation_of(index);
+        let previous = self.shown.iter().filter(is_earlier).max();
+        self.evidence.failed_requests.contains(&index)
+            && previous.is_some_and(|&it| run[it].text == run[index].text)
     }
 
     /// Returns a line for what happens, one for the changes of each server, and one for the source

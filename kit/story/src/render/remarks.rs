@@ -39,7 +39,9 @@ fn own_remarks(run: &Run, index: usize, evidence: &Evidence) -> Vec<String> {
         all.push(format!("{verb} a snapshot of {size} bytes"));
     }
     // A key history already lists the relevant repetitions.
-    let is_listed = evidence.key_info.is_some() && step.kind == Kind::Arrival;
+    let is_listed = evidence.key_info.is_some()
+        && step.kind == Kind::Arrival
+        && !evidence.failed_requests.contains(&index);
     let repeated = run.stats[index].repetitions.filter(|_| !is_listed);
     let lost = run.stats[index].lost_repetitions + u32::from(step.is_lost());
     let is_mixed = step.kind == Kind::Arrival
