@@ -88,11 +88,13 @@ fn is_helper(line: &str) -> bool {
 /// Returns whether a function returns a guard, perhaps under another name such as `Locked<'_>`, or
 /// passes the locked data to a closure.
 ///
-/// A closure alone is not enough. Clerks take one to send a request, and a wrong guess makes the
-/// report load the program's debug information.
+/// A closure with a shared reference is not enough. Clerks take one to send a request, and a wrong
+/// guess makes the report load the program's debug information.
 fn lends_state(Function { signature, rest, .. }: &Function) -> bool {
     let result = signature.rsplit_once("->").map_or("", |(_, result)| result);
-    if ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it)) {
+    let lends_mutably =
+        ["Fn(&mut", "FnMut(&mut", "FnOnce(&mut"].iter().any(|it| signature.contains(it));
+    if lends_mutably || ["Guard", "Deref", "<'"].iter().any(|it| result.contains(it)) {
         return true;
     }
     let statement = rest.split(';').next().unwrap_or_default();
@@ -101,7 +103,7 @@ fn lends_state(Function { signature, rest, .. }: &Function) -> bool {
     rest.match_indices('(').any(|(at, _)| {
         let callee = rest[..at].rsplit([' ', '(', '!']).next();
         let is_closure = signature.split([' ', '(']).any(|it| it.strip_suffix(':') == callee);
-        let arguments = rest[at..].split(';').next().unwrap_or_default();
+        let arguments = rest[at..].split([';', '}']).next().unwrap_or_default();
         // In `send(&servers[*leader])`, the guard only chooses the argument.
         let passes_guard = match arguments.split_once('[') {
             None if at < statement.len() => true,
@@ -126,6 +128,7 @@ mod tests {
             ("lock(&self) -> Locked<'_>", "Locked(self.0.lock())", true),
             ("read(&self) -> impl Deref<Target = State>", "self.0.lock()", true),
             (with, "work(&mut self.0.lock())", true),
+            (with, "self.0.lock().as_mut().map(work)", true),
             (with, "let result = work(&mut self.0.lock());\nself.notify();\nresult", true),
             (with, "let mut state = self\n.0\n.lock()\n.unwrap();\nwork(&mut *state)", true),
             (
@@ -146,7 +149,7 @@ mod tests {
             ("campaign(&self, state: MutexGuard<'_, State>)", "self.0.lock();", false),
             ("campaign(&self, state: MutexGuard<'_, State>) -> bool", "self.0.lock();", false),
         ] {
-            let source = format!("fn {signature} {{\n{body}\n}}");
+            let source = format!("fn {signature} {{\n{body}\n}}\n#[derive(Debug)]\nstruct Next;");
             let line = source.lines().position(|it| it.contains(".lock()")).unwrap() + 1;
             let function = super::source::function_in(&source, line).unwrap();
             assert_eq!(super::lends_state(&function), is_helper, "{source}");
