@@ -130,10 +130,10 @@ impl Progress {
         for (poll, since) in series {
             for party in poll.servers.iter().copied().map(Party::Server) {
                 let site = poll.site();
-                let since = Some(since);
-                if waiters.iter().all(|it| it.site != site || it.party != party || it.since > since)
-                {
-                    waiters.push(Waiter::new(party, None, "handlers time out", site, since));
+                // A handler that polls forever sets its first timer a little after the period begins.
+                let is_new = |it: &Waiter| it.since > Some(since + LONG_WAIT_NANOS);
+                if waiters.iter().all(|it| it.site != site || it.party != party || is_new(it)) {
+                    waiters.push(Waiter::new(party, None, "handlers time out", site, Some(since)));
                 }
             }
         }
