@@ -679,6 +679,38 @@ fn rejected_retries_take_one_step_and_leave_room_for_the_transfer() {
 }
 
 #[test]
+fn each_request_of_a_named_operation_comes_before_the_calls_of_other_clients() {
+    for attempts in 1..16 {
+        let mut run = TraceBuilder::new();
+        let mut finding = Finding::new(FailureKind::WrongHistory).key("k");
+        finding.writes.push(SuspectWrite::new(None, "twice", WriteRole::Repeated));
+        // Client 1 writes. The check names the reads of the clients 2 and 4.
+        for (client, value) in [(1, "twice"), (2, ""), (3, ""), (4, "")] {
+            run.thread = client;
+            run.add(None, json!({"kind": "spawn", "child": client, "text": format!("c{client}")}));
+            let mut operation = record::bundle::Operation::default();
+            operation.call = run.t as i64 + 1_000_000;
+            run.begin_operation("k", value);
+            let request = format!(r#"Db.Ask {{"name":"k","data":"{value}","by":"c{client}"}}"#);
+            for attempt in (0..attempts).filter(|_| client == 4) {
+                run.call(None, 1, &request, &format!(r#"{{"status":"NotMe{attempt}"}}"#));
+            }
+            run.call(None, 0, &request, r#"{"status":"Fine"}"#);
+            run.add(None, json!({"kind": "result", "text": "done"}));
+            operation.ret = run.t as i64;
+            if client % 2 == 0 {
+                finding.operations.insert(0, operation);
+            }
+        }
+        let story = TraceSummary::new(run.steps, &finding).story;
+        let text = story::lines(&story, Length::Core).join("\n");
+        assert!(text.contains("c2"), "{text}");
+        let is_complete = text.matches("NotMe").count() == attempts;
+        assert!(is_complete || attempts > 5 && !text.contains("c3"), "{text}");
+    }
+}
+
+#[test]
 fn a_failed_expect_shows_the_call_of_its_own_client() {
     let mut run = TraceBuilder::new();
     for client in 0..30 {

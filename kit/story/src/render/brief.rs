@@ -40,14 +40,19 @@ pub(crate) fn shown_steps(run: &Run, ranked: &[usize], evidence: &Evidence) -> V
     };
     let briefs = Briefs::new(run, &[], evidence);
     let mut shown = Vec::new();
+    let mut lacks_request = false;
     for (rank, &index) in ranked.iter().enumerate() {
         if budget == 0 {
             break;
+        } else if lacks_request && evidence.other_calls.contains(&index) {
+            continue;
         }
         let cost = briefs.cost(index, rank);
         if cost <= budget || rank == 0 {
             budget = budget.saturating_sub(cost);
             shown.push(index);
+        } else {
+            lacks_request |= evidence.named_requests.contains(&index);
         }
     }
     shown.extend(&evidence.named.steps);

@@ -46,6 +46,12 @@ pub(super) fn explain(history: &[KvOperation], read: &KvOperation, page: &mut Ch
             }
         }
     }
+    if let [(append, WriteRole::Repeated, _), .., (put, WriteRole::First, _)] = suspects[..]
+        && wrong.result.matches(&append.value).count() == 1
+        && let Some(other) = wrong.read_without_put(append, put)
+    {
+        page.named = vec![(read.client, read.call), (other.client, other.call)];
+    }
     !suspects.is_empty()
 }
 
@@ -147,17 +153,11 @@ impl<'a> WrongRead<'a> {
         let appends = self.writes.iter().filter(|it| !it.is_put && it.op.call < put.op.ret);
         let mut found = Vec::new();
         for append in appends.filter(|it| self.result.matches(&it.value).count() == 1) {
-            let has_it_without_put = |read: &&&KvOperation| {
-                result_of(read).is_some_and(|it| it.contains(&append.value)) && !put.begins(read)
-            };
-            // A read that returns after the wrong one may have seen a later write of the same text.
-            let period = append.op.call + 1..=self.read.ret;
-            let mut reads = self.other_reads.iter().filter(|read| period.contains(&read.ret));
             let (reader, name, put_name) = (self.read.client, append.name(), put.name());
             if !self.is_unique(append) {
                 continue;
             }
-            if let Some(other) = reads.find(has_it_without_put) {
+            if let Some(other) = self.read_without_put(append, put) {
                 let line = format!(
                     "{name} took effect twice: client {reader} reads it in a value that begins \
                      with {put_name}, and client {} in a value that does not",
@@ -171,6 +171,16 @@ impl<'a> WrongRead<'a> {
             }
         }
         found
+    }
+
+    /// Finds another read whose result has an append, but does not begin with a put.
+    fn read_without_put(&self, append: &Write, put: &Write) -> Option<&KvOperation> {
+        // A read that returns after the wrong one may have seen a later write of the same text.
+        let period = append.op.call + 1..=self.read.ret;
+        let mut reads = self.other_reads.iter().copied().filter(|read| period.contains(&read.ret));
+        reads.find(|read| {
+            result_of(read).is_some_and(|it| it.contains(&append.value)) && !put.begins(read)
+        })
     }
 
     /// Finds the writes that the result lacks, although no put can have overwritten them.
@@ -217,7 +227,7 @@ mod tests {
 
     /// Explains the last of some operations on one key, such as `put a 0 1` with its call and its
     /// return. The number of a client is the position of its operation.
-    fn explain_last(operations: &[&str]) -> (String, Vec<(String, WriteRole)>) {
+    fn explain_last(operations: &[&str]) -> CheckedPage {
         let mut history = Vec::new();
         for (client, text) in operations.iter().enumerate() {
             let words = Vec::from_iter(text.split(' '));
@@ -239,8 +249,7 @@ mod tests {
             writes: Vec::new(),
         };
         explain(&history, history.last().unwrap(), &mut page);
-        let writes = page.writes.into_iter().map(|write| (write.value, write.role));
-        (page.reason.unwrap(), writes.collect())
+        page
     }
 
     #[test]
@@ -288,16 +297,23 @@ mod tests {
                 &[],
             ),
         ] {
-            let (reason, named) = explain_last(history);
+            let page = explain_last(history);
+            let reason = page.reason.unwrap();
             assert!(reason.contains(sentence), "{history:?}: {reason}");
-            let named = Vec::from_iter(named.iter().map(|(value, role)| (&**value, *role)));
+            let named = Vec::from_iter(page.writes.iter().map(|it| (&*it.value, it.role)));
             assert_eq!(named, writes, "{history:?}");
+            let reads = if sentence.contains("twice") { &[(3, 6), (0, 1)][..] } else { &[] };
+            assert_eq!(page.named, reads, "{history:?}");
         }
         for history in [
             ["append a 1 2", "put p 0 3", "get p 4 5"],
             ["put p 1 2", "append a 0 3", "get pa 4 5"],
         ] {
-            assert_eq!(explain_last(&history), (String::new(), Vec::new()), "{history:?} is legal");
+            let page = explain_last(&history);
+            assert!(
+                page.reason.unwrap().is_empty() && page.writes.is_empty(),
+                "{history:?} is legal"
+            );
         }
     }
 }
