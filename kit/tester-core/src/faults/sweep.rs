@@ -101,6 +101,11 @@ const MAX_DURATION: Duration = Duration::from_secs(5);
 /// How long late copies wait for a restarted leader to win an election.
 const ELECTION_TIMEOUT: Duration = Duration::from_secs(2);
 
+/// Until the first fault, a workload waits this many times as long for a situation. For example, a
+/// Raft may restart its election timer with each higher term. A server with a stale log then delays
+/// the only possible winner for two seconds in one run of ten.
+const FAULT_FREE_WAIT_FACTOR: u32 = 5;
+
 /// How long a step waits for its readers. The workload may have made the service unavailable.
 const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -169,7 +174,8 @@ impl Scene<'_> {
     }
 
     /// Lets time pass until a situation holds, but not longer than `limit`. Returns whether it
-    /// holds, which it [should](self#write-a-workload) in the run without faults.
+    /// holds, which it [should](self#write-a-workload) in the run without faults. So until the
+    /// first fault, the limit is five times as long.
     #[track_caller]
     pub fn wait_until(
         &self,
@@ -177,7 +183,7 @@ impl Scene<'_> {
         limit: Duration,
         holds: impl FnMut() -> bool,
     ) -> bool {
-        let is_seen = self.poll_until(limit, holds);
+        let is_seen = self.poll_situation(limit, holds);
         if !is_seen {
             self.injector.faults().report_missed_situation(situation);
         }
@@ -201,7 +207,7 @@ impl Scene<'_> {
     /// [Waits](Self::wait_until) for a situation, and [moves on](Self::move_on).
     #[track_caller]
     pub fn reach(&self, situation: &str, limit: Duration, holds: impl FnMut() -> bool) {
-        self.move_on(situation, self.poll_until(limit, holds));
+        self.move_on(situation, self.poll_situation(limit, holds));
     }
 
     /// Restarts these leaders and lets them lead again, because a follower would reject the copies
@@ -218,6 +224,12 @@ impl Scene<'_> {
         self.run(POLL_INTERVAL);
         self.poll_until(ELECTION_TIMEOUT, || self.injector.restartable_leaders() == leaders);
         self.next_step("each leader has restarted");
+    }
+
+    fn poll_situation(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {
+        self.poll_until(limit, &mut holds)
+            || self.injector.faults().expects_situations()
+                && self.poll_until(limit * (FAULT_FREE_WAIT_FACTOR - 1), holds)
     }
 
     fn poll_until(&self, limit: Duration, mut holds: impl FnMut() -> bool) -> bool {

@@ -290,6 +290,22 @@ fn an_unreached_state_warns_or_optionally_fails() {
 }
 
 #[test]
+fn the_run_without_faults_waits_longer_for_a_situation() {
+    let body = |ctx: &Context| {
+        Faults::new(ctx);
+        let cluster = Cluster::new(ctx, 2, Net::Reliable, |s| Peer::new(s, Arc::default()));
+        Walk::new(ctx).over(&cluster, Crashes::Restart).sweep(0, |scene| {
+            let start = labrt::time::Instant::now();
+            scene.wait_until("a second has passed", ms(300), || start.elapsed() > ms(1000));
+            scene.reach("two seconds have passed", ms(300), || start.elapsed() > ms(2000));
+        });
+    };
+    let child = ChildTest::new().env("LAB_SWEEP", "scene");
+    let Some(output) = child.run(|| tester::test("Test", body)) else { return };
+    assert!(output.passed(), "{}", output.stdout);
+}
+
+#[test]
 fn a_report_claims_no_state_that_a_fault_prevented() {
     // The first point is the start of the sender.
     let child = with_bug("late").env("LAB_EDITS", "fault:0:stalls:1");

@@ -220,18 +220,25 @@ impl Faults {
         self.sync_thread_faults();
     }
 
+    /// Returns whether the workload has had no fault so far, and has missed no situation.
+    pub(super) fn expects_situations(&self) -> bool {
+        let context = self.0.workload.with(|workload| {
+            let active = workload.as_ref().filter(|active| !active.missed_situation)?;
+            Some(active.scope.context.clone())
+        });
+        context.is_some_and(|it| it.cases().trial.with(|trial| trial.injected_count == 0))
+    }
+
     /// Reports the first situation that a run without faults misses. The later ones depend on it.
     #[track_caller]
     pub(super) fn report_missed_situation(&self, situation: &str) {
+        let is_expected = self.expects_situations();
         let context = self.0.workload.with(|workload| {
-            let active = workload.as_mut().filter(|active| !active.missed_situation)?;
+            let active = workload.as_mut()?;
             active.missed_situation = true;
             Some(active.scope.context.clone())
         });
-        let Some(context) = context else { return };
-        if context.cases().trial.with(|trial| trial.injected_count > 0) {
-            return;
-        }
+        let Some(context) = context.filter(|_| is_expected) else { return };
         let text = format!("even without faults, the test never observed that {situation}");
         if let Some(TrialBudget::FaultFree) = RunOptions::trial_budget() {
             crate::fail!(NoProgress { waiting: situation }, "{text}");
