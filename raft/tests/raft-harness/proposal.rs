@@ -66,6 +66,8 @@ pub fn show(bytes: &Bytes) -> String {
 }
 
 /// Returns a random integer that is not negative, like Go's `rand.Int()`.
+// Otherwise, an editor offers this import before `rand::random` in the lab's own sources too.
+#[doc(hidden)]
 pub fn random() -> Proposal {
     Proposal::Int((labrt::rng().next_u64() >> 1).cast_signed())
 }
